@@ -214,7 +214,7 @@ func (o *simulatedOutage) runUpTo(t *testing.T, end progress, code string) (elec
 	defer c.Close()
 	var lost election.Lost
 	lost.AddBrokers(4)
-	result, err := election.Run(ctx, c.Elections(), lost, code)
+	result, err := election.Run(ctx, c.Elections(), lost, code, func(int, int) {})
 	if err != nil && ctx.Err() == nil {
 		t.Fatal(err)
 	}

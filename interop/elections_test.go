@@ -92,9 +92,11 @@ func electNewestLog(t *testing.T, r *release, partitions int) {
 	controller := quorumOf(t, dir, 1, acls)[0]
 	startAll(t, line, controller)
 	var brokers []*node
+	var ownListeners []string
 	for id := 2; id <= 4; id++ {
 		pages := fmt.Sprint("max.request.partition.size.limit=", partitions/3)
 		b := newNode(t, dir, id, "broker", []string{"d1"}, pages, acls)
+		ownListeners = append(ownListeners, addOwnListener(t, b))
 		brokers = append(brokers, b.write(t, bootstrapServers(controller)))
 	}
 	longest, newest, lost := brokers[0], brokers[1], brokers[2]
@@ -102,6 +104,7 @@ func electNewestLog(t *testing.T, r *release, partitions int) {
 	c := &brokerCluster{admin: []string{"--bootstrap-server", newest.brokerAddress()}}
 	c.create(t, "orders", "--replica-assignment "+strings.Repeat("2:3:4,", partitions-1)+"2:3:4")
 	produce(t, longest, "orders")
+	refuseOwnListeners(t, ownListeners[:2])
 
 	stopServers(t, servers[1], servers[2])
 	for range 3 {
@@ -119,11 +122,12 @@ func electNewestLog(t *testing.T, r *release, partitions int) {
 	// Through a controller, and without a declaration: the lost broker may have the best log.
 	viaController := " --bootstrap-controller " + controller.controllerAddress()
 	logs := `2: 4 in epoch \d+, 3: 2 in epoch \d+, 4: `
-	plan := planUntil(t, "kstorage elect"+viaController, regexp.MustCompile(`orders-0 +- +`+logs+`down\n`))
+	plan := planUntil(t, "kstorage elect"+viaController, regexp.MustCompile(`orders-0,1 +- +`+logs+`down\n`))
 	if printedElection.MatchString(plan) {
 		t.Fatal("the plan has an election")
 	}
-	plan = planUntil(t, alternativeIn(plan), regexp.MustCompile(`orders-0 +3 +`+logs+`lost\n`))
+	plan = planUntil(t, alternativeIn(plan), regexp.MustCompile(`orders-0,1 +3 +`+logs+`lost\n`))
+	c.planUnderQuota(t, "kstorage elect --lost-disks 4 "+strings.Join(c.admin, " "), printedElection)
 	confirmation := printedElection.FindString(plan)
 	paste(t, "kstorage status --partitions --plan-elections elections --lost-disks 4 --json"+viaController).
 		require(t, 1, `(?s)drop replicas.*"restore": "elections/restore-1.json".*`+regexp.QuoteMeta(confirmation))

@@ -43,7 +43,7 @@ func (o *brokerOutage) shortLastLeader() {
 	o.loseEnd(4, 1, 0)
 	o.start(2, 4)
 	o.plan(o.throughBrokers(), `4: 60 in epoch 0, 3: down, 2: 100 in epoch 0\n.*4: empty, 3: down, 2: 100\n`)
-	if end := o.follow(o.throughBrokers()); !strings.Contains(end, "You may start broker 4") {
+	if end := o.follow(o.throughBrokers()); !strings.Contains(end, "Broker 4 is still down.") {
 		o.t.Error("the steps leave broker 4 stopped")
 	}
 	o.finish(100, 100)

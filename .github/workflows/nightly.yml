@@ -24,6 +24,8 @@ jobs:
                 -seed="$SEED" -seeds=100000
           - name: guards
             run: go test -timeout 3h ./internal/testing/guards -run '^TestSearch$' -seed="$SEED" -cases=200000
+          - name: outages
+            run: go test -timeout 3h ./internal/tools/election -run '^TestOutagesOf' -seed="$SEED" -outages=2000000
           - name: pairs of failures
             run: go test -timeout 3h ./internal/kraft/controller -run '^TestPairsOfFailures$' -pair-stride=1
           - name: bootstrap with kills

@@ -98,6 +98,9 @@ func (s *session) elect(ctx context.Context, o *electOptions) error {
 	elections := cluster.Elections()
 	result, err := s.runElections(ctx, elections, lost, code)
 	if err != nil {
+		if elections.HasNodeDown() {
+			s.Warn(election.StartWarning)
+		}
 		return err
 	}
 	steps := s.electionSteps(&o.ClusterOptions, result.Plan, result.Lost, result.Outage)
@@ -106,13 +109,13 @@ func (s *session) elect(ctx context.Context, o *electOptions) error {
 		ClusterID:  result.Outage.ClusterID,
 		Done:       result.Done(),
 		Elected:    cli.NotNull(result.Elected),
-		Partitions: result.Plan.DifferingFirst(),
+		Partitions: cli.NotNull(result.Plan.DifferingFirst()),
 		Confirm:    result.Plan.Code(result.Outage.ClusterID),
 		Steps:      cli.NotNull(steps),
 	}
 	text := s.electText(result, steps)
 	if !s.JSON && (result.Done() || len(result.Elected) > 0) {
-		text += s.aftermathText(result.MayStart(), elections.Shortfall(ctx))
+		text += s.aftermathText(result.Outage, elections.Shortfall(ctx))
 	}
 	err = s.Result(document, text)
 	if err == nil && !document.Done {
@@ -130,7 +133,7 @@ func (s *session) runElections(
 		ctx, stop = signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 		defer stop()
 	}
-	result, err := election.RunWithProgress(ctx, cluster, lost, code, func(elected, planned int) {
+	result, err := election.Run(ctx, cluster, lost, code, func(elected, planned int) {
 		s.Note(fmt.Sprintf("Electing leaders: %d of %s done.", elected, problem.Counted(planned, "partition")))
 	})
 	s.WarnAll(result.Warnings)

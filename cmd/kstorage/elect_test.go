@@ -24,13 +24,13 @@ func offlineOrders(id int32, others ...election.Replica) election.Partition {
 }
 
 func TestTextOfElectionPlan(t *testing.T) {
-	r := election.Result{Outage: &election.Outage{Fenced: []int32{2, 4}}, Plan: election.NewPlan([]election.Partition{
+	r := election.Result{Outage: &election.Outage{Down: []int32{2, 4}}, Plan: election.NewPlan([]election.Partition{
 		offlineOrders(0, election.Replica{Broker: 2}),
 		offlineOrders(1, election.Replica{Broker: 3, Failed: true}),
 	}, election.Lost{})}
 	steps := r.Plan.Steps(election.Invocation{Connection: []string{"--config", "F"}, Outage: r.Outage})
 	s := &session{cli.NewSession(cli.Machine(), program)}
-	got := s.planText(r.Plan, steps) + s.aftermathText(r.MayStart(), client.Shortfall{Below: []string{"events-0"}})
+	got := s.planText(r.Plan, steps) + s.aftermathText(r.Outage, client.Shortfall{Below: []string{"events-0"}})
 	want := `PARTITION  NEXT LEADER  END OF EACH BROKER'S LOG
 orders-0   -            1: 100, 2: down
 orders-1   -            1: 100, 3: failed
@@ -47,11 +47,47 @@ Instead of these steps, at the cost of records:
       kstorage elect --config F --lost-disks 2
     Only if the failed disk of broker 3 is lost, run this instead.
       kstorage elect --config F --lost-disks 3:orders:1
-You may start broker 4 now.
+Brokers 2,4 are still down.
 Still below min.insync.replicas: events-0. Writes with acks=all fail until more replicas catch up.
 `
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestTableHasOneRowForEachState(t *testing.T) {
+	var partitions []election.Partition
+	add := func(topic string, id int32, brokers ...int32) {
+		p := election.Partition{Topic: topic, ID: id, Leader: metadata.NoLeader}
+		for _, broker := range brokers {
+			p.Replicas = append(p.Replicas, election.Replica{Broker: broker})
+		}
+		partitions = append(partitions, p)
+	}
+	for id := range int32(50) {
+		add("__consumer_offsets", id, id%3+1, (id+1)%3+1, (id+2)%3+1)
+	}
+	add("events", 0, 2, 1)
+	add("orders", 0, 3, 1, 2)
+	add("orders", 1, 1, 2, 3)
+	s := &session{cli.NewSession(cli.Machine(), program)}
+	want := `PARTITION                                       NEXT LEADER  END OF EACH BROKER'S LOG
+events-0                                        -            2: down, 1: down
+orders-0,1, __consumer_offsets (50 partitions)  -            3: down, 1: down, 2: down
+No next leader for events-0: brokers 1,2 are down.
+No next leader for 52 partitions: brokers 1,2,3 are down.
+`
+	if got := s.planTable(election.NewPlan(partitions, election.Lost{})); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+
+	// In a large cluster, Kafka's topic alone has more states than the table has rows.
+	for id := range int32(50) {
+		partitions[id].Replicas[0].Broker = 10 + id
+	}
+	got := s.planTable(election.NewPlan(partitions, election.Lost{}))
+	if !strings.Contains(got, "\norders-0,1 ") || !strings.Contains(got, "--json also shows the other 32 partitions.") {
+		t.Error(got)
 	}
 }
 

@@ -2,13 +2,9 @@ package main
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"kstorage/internal/base/problem"
-	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/election"
 )
@@ -49,10 +45,11 @@ func changesText(r election.Result) string {
 }
 
 // aftermathText says what is left to do for the partitions that have a leader.
-func (s *session) aftermathText(mayStart []int32, short client.Shortfall) string {
+func (s *session) aftermathText(outage *election.Outage, short client.Shortfall) string {
 	var b strings.Builder
-	if len(mayStart) > 0 {
-		fmt.Fprintf(&b, "You may start %s now.\n", problem.Named("broker", mayStart))
+	if len(outage.Down) > 0 {
+		fmt.Fprintf(&b, "%s %s %s still down.\n", problem.ForCount(outage.Down, "Broker", "Brokers"),
+			problem.IDs(outage.Down), problem.ForCount(outage.Down, "is", "are"))
 	}
 	if len(short.Below) > 0 {
 		fmt.Fprintf(&b, "Still below min.insync.replicas: %s. Writes with acks=all fail until more replicas catch up.\n",
@@ -65,44 +62,14 @@ func (s *session) aftermathText(mayStart []int32, short client.Shortfall) string
 	return b.String()
 }
 
-// shownPartitions is how many rows the table has. The JSON document has all.
+// shownPartitions is how many partitions a sentence names.
 const shownPartitions = 20
 
 func (s *session) planText(plan election.Plan, steps []election.Step) string {
 	if len(plan) == 0 {
 		return "No partition needs an election.\n"
 	}
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "PARTITION\tNEXT LEADER\tEND OF EACH BROKER'S LOG")
-	shown := plan.DifferingFirst()[:min(len(plan), shownPartitions)]
-	for _, d := range shown {
-		leader := "-"
-		if d.Leader != metadata.NoLeader {
-			leader = fmt.Sprint(d.Leader)
-		}
-		fmt.Fprintf(w, "%s-%d\t%s\t%s\n", s.Field(d.Topic), d.Partition, leader, replicasText(d.Replicas))
-	}
-	w.Flush()
-	if hidden := len(plan) - shownPartitions; hidden > 0 {
-		fmt.Fprintf(&b, "--json also shows the other %s.\n", problem.Counted(hidden, "partition"))
-	}
-	return b.String() + s.reasonsText(shown) + "\n" + s.electionStepsText(steps)
-}
-
-// reasonsText explains each row of the table that has no next leader.
-func (s *session) reasonsText(plan election.Plan) string {
-	names := map[string][]string{}
-	for _, d := range plan {
-		if reason := d.Reason(); reason != "" {
-			names[reason] = append(names[reason], fmt.Sprintf("%s-%d", s.Field(d.Topic), d.Partition))
-		}
-	}
-	var b strings.Builder
-	for _, reason := range slices.Sorted(maps.Keys(names)) {
-		fmt.Fprintf(&b, "No next leader for %s: %s.\n", strings.Join(names[reason], ", "), reason)
-	}
-	return b.String()
+	return s.planTable(plan) + "\n" + s.electionStepsText(steps)
 }
 
 // electionStepsText sets the alternatives apart. The number of each other step is its place in the JSON document.
@@ -122,22 +89,4 @@ func (s *session) electionStepsText(steps []election.Step) string {
 		text += "\nInstead of these steps, at the cost of records:\n" + alternatives.String()
 	}
 	return text
-}
-
-func replicasText(replicas []election.ReplicaStatus) string {
-	var texts []string
-	for _, r := range replicas {
-		text := string(r.State)
-		switch {
-		case r.Log == nil:
-		case r.Log.EndOffset == 0:
-			text = "empty"
-		case r.Log.LastEpoch == election.NoEpoch:
-			text = fmt.Sprint(r.Log.EndOffset)
-		default:
-			text = fmt.Sprintf("%d in epoch %d", r.Log.EndOffset, r.Log.LastEpoch)
-		}
-		texts = append(texts, fmt.Sprintf("%d: %s", r.Broker, text))
-	}
-	return strings.Join(texts, ", ")
 }

@@ -18,6 +18,7 @@ func (s *session) planElections(
 ) (*electionsResult, error) {
 	s.warnOfNoDryRun("--" + o.planElections.Name)
 	plan := election.NewPlan(outage.Partitions, lost)
+	s.WarnAll(plan.Warnings(outage, lost))
 	inFiles := plan.ForFiles()
 	files, err := inFiles.WriteFiles(o.planElections.Value)
 	if err != nil {

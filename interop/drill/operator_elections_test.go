@@ -14,7 +14,7 @@ var (
 	printedAgain      = regexp.MustCompile(`run this command again|to wait longer, pass --timeout`)
 	printedAccept     = regexp.MustCompile(`kstorage format .*--accept-lost-replicas`)
 	printedLastLeader = regexp.MustCompile(`no election is needed: broker (\d+)`)
-	printedNextLeader = regexp.MustCompile(`(?m)^\w+-\d+ +(\S+) `)
+	printedNextLeader = regexp.MustCompile(`(?m)^\S.*?  +(\S+)  +\d+: `)
 
 	printedLostDisks    = regexp.MustCompile(`Only if all data disks of (.*)\n +(.*)`)
 	printedLostReplicas = regexp.MustCompile(`Only if the replicas of (.*)\n +(.*)`)
@@ -92,7 +92,7 @@ func (e *elections) follow(output string) (goesOn bool) {
 		switch {
 		case ifLost != "" && strings.Contains(s.text, ", or Kafka ") && !strings.Contains(s.text, " now, "):
 			// A lost broker will not start.
-		case strings.HasPrefix(s.text, "Elect "):
+		case strings.HasPrefix(s.text, "Elect broker"):
 			e.line = s.command
 			return true
 		case strings.HasPrefix(s.text, "Stop broker"):

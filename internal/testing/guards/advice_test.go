@@ -3,6 +3,7 @@ package guards
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"kstorage/internal/tools/election"
 )
@@ -10,29 +11,37 @@ import (
 // advice is a printed step that the operator is taking. The step answers for each election until the cluster has
 // settled, also for one that the controller makes by itself.
 type advice struct {
-	text string
+	text string        // with the warnings of its command
 	plan election.Plan // on which it rests; nil for a step of recover
 }
 
-var printedCopy = regexp.MustCompile(`(?:can delete records of|copy the log directories of) (brokers? \d+(?:,\d+)*)` +
-	`(?:, so first copy \w+ files of ([^.]*))?`)
+var printedCopy = regexp.MustCompile(
+	`can delete records of (brokers? \d+(?:,\d+)*)(?:, so first copy \w+ files of ([^.]*))?`)
 
-// beginStep copies the files that a step names. The caller ends the step with the returned function.
+// beginStep copies the files that a step or its warnings name. The caller ends the step with the returned function.
 func (w *world) beginStep(a advice) (end func()) {
+	all := slices.Collect(w.committedPartitions())
 	for _, warning := range printedCopy.FindAllStringSubmatch(a.text, -1) {
 		partitions := w.partitionsIn(warning[2])
 		if warning[2] == "" {
-			partitions = slices.Collect(w.committedPartitions())
+			partitions = all
 		}
-		for _, p := range partitions {
-			for _, n := range w.brokersIn(warning[1]) {
-				w.copies[p.name] = append(w.copies[p.name], n.logsOf(p)...)
-			}
-		}
+		w.copyLogs(partitions, w.brokersIn(warning[1]))
+	}
+	if strings.Contains(a.text, election.StartWarning) {
+		w.copyLogs(all, w.nodesWhere(func(n *node) bool { return n.broker }))
 	}
 	outer := w.advice
 	w.advice = &a
 	return func() { w.advice = outer }
+}
+
+func (w *world) copyLogs(partitions []partition, brokers []*node) {
+	for _, p := range partitions {
+		for _, n := range brokers {
+			w.copies[p.name] = append(w.copies[p.name], n.logsOf(p)...)
+		}
+	}
 }
 
 // logsOf returns the logs of a partition on the disks of a node, mounted or not.

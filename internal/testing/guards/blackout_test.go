@@ -45,7 +45,7 @@ func TestBlackouts(t *testing.T) {
 			counts[event] += count
 		}
 	}
-	for _, event := range []string{"plan: stopFirst", "plan: electFirst", "plan: a lost broker is starting"} {
+	for _, event := range []string{"plan: stopFirst", "a stop takes a best log away", "plan: a lost broker is starting"} {
 		if counts[event] == 0 {
 			t.Errorf("no case has the event %q", event)
 		}
@@ -99,6 +99,7 @@ func (r *planRun) confirmDuringStartOf(n *node) {
 	if len(steps) > 0 {
 		r.count("plan: a lost broker is starting")
 		r.plan = result.Plan
+		r.warnings = result.Warnings
 		r.takeAll(steps)
 	}
 }

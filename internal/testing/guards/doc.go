@@ -31,7 +31,7 @@
 // What no guard can see is an excuse, with a name and a sentence in the manual. See excuses_test.go.
 // --accept-lost-replicas excuses only the partitions that it was for. Kafka may by itself elect a replica that has lost
 // its page cache. The search blames no guard for that, unless the operator was taking a step of elect or recover. A
-// step must have said to copy the records that go, and never lets a log win that its plan has read to be worse.
+// warning must then have said to copy the records that go. A step never lets a log win that was read to be worse.
 //
 // # Running it
 //

@@ -30,7 +30,8 @@ func (w *world) runElect(c commandLine, changes int) (result election.Result, st
 	w.outside(func() {
 		cluster := client.NewCluster(options)
 		defer cluster.Close()
-		result, err = election.Run(w.ctx, &mortalRun{cluster.Elections(), changes}, lost, c.value("--confirm"))
+		elections := &mortalRun{cluster.Elections(), changes}
+		result, err = election.Run(w.ctx, elections, lost, c.value("--confirm"), func(int, int) {})
 	})
 	w.logf("elect %v elects %d, and says %t: %v %s", c, len(result.Elected), result.Done(), result.Warnings, textOf(err))
 	if err != nil {

@@ -3,7 +3,6 @@ package guards
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -88,10 +87,8 @@ func (w *world) recordsLost(p partition, holder *node, lacking []*message) {
 	switch {
 	case isAdvised && w.advice.hasRead(p, p.Leader, holder.id) && compareLogs(leader.last, lacking[0]) < 0:
 		w.fail("node %d leads %s, although the plan has read a better log on %v", p.Leader, p.name, holder)
-	case leader.cut && w.isCopied(p, lacking[0]):
+	case leader.cut && !w.elected[p.name] && w.isCopied(p, lacking[0]):
 		w.count("a step has warned of a loss")
-	case w.elected[p.name] && slices.Contains(w.electedEarly, p.name) && w.isCopied(p, lacking[0]):
-		w.count("an election before a start has warned of a loss")
 	case w.elected[p.name]:
 		w.fail("printed advice makes node %d lead %s without %d acknowledged records that %v has",
 			p.Leader, p.name, count, holder)

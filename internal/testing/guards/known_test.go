@@ -203,10 +203,10 @@ func TestKnownAccidents(t *testing.T) {
 	}
 }
 
-// Two partitions need opposite orders, so a step offers the election before the start. The winner has only left the ISR
-// early, and the unread broker has more records. They must be in the copy that the step has asked for.
-func TestElectionBeforeStartWarns(t *testing.T) {
-	if o := runSeed(t, 7105854); o.counts["an election before a start has warned of a loss"] == 0 {
+// Two partitions need opposite orders. An election without the broker that is down would choose a log that has left the
+// ISR early, and so delete that broker's records.
+func TestOppositeOrders(t *testing.T) {
+	if o := runSeed(t, 7105854); o.counts["a stop takes a best log away"] == 0 {
 		t.Errorf("the seed no longer reaches that step: %v", o.counts)
 	}
 }

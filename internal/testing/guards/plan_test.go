@@ -2,6 +2,7 @@ package guards
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ type planRun struct {
 	lost       string // the list of --lost-disks
 	plan       election.Plan
 	steps      []election.Step
+	warnings   []string
 
 	changed bool // the operator has changed something in the cluster
 	again   bool
@@ -44,6 +46,7 @@ func (r *planRun) run() bool {
 	}
 	r.plan = result.Plan
 	r.steps = steps
+	r.warnings = result.Warnings
 	for _, d := range r.plan {
 		r.logf("with --lost-disks %q, the plan for %s-%d is: %s %d %v", r.lost, d.Topic, d.Partition, d.Action, d.Leader,
 			d.Brokers)
@@ -129,17 +132,12 @@ func (w *world) haveReplicas(brokers []*node) bool {
 
 func (r *planRun) take(step election.Step) {
 	r.logf("step of the plan: %s %s", step.Text, step.Command)
-	defer r.beginStep(advice{step.Text, r.plan})()
+	defer r.beginStep(advice{step.Text + "\n" + strings.Join(r.warnings, "\n"), r.plan})()
 	begins := func(words string) bool { return strings.HasPrefix(step.Text, words) }
 	switch {
 	case begins("Stop broker"):
+		r.countConflict(step.Text)
 		r.stop(step.Text)
-	case begins("Elect a leader"): // its command does the rest
-		for _, warning := range printedCopy.FindAllStringSubmatch(step.Text, -1) {
-			for _, p := range r.partitionsIn(warning[2]) {
-				r.electedEarly = append(r.electedEarly, p.name)
-			}
-		}
 	case begins("Wait until"):
 		r.wait(r.brokersIn(step.Text))
 	case begins("Elect broker"):
@@ -155,6 +153,27 @@ func (r *planRun) take(step election.Step) {
 	case begins("No replica of"): // the operator boots all nodes in the end
 	default:
 		r.fail("the operator does not understand the step %q", step.Text)
+	}
+}
+
+// countConflict notes a stop of a broker whose log is the only best one of some partition.
+func (r *planRun) countConflict(text string) {
+	for _, d := range r.plan {
+		ends := map[int32]int64{}
+		for _, replica := range d.Replicas {
+			if replica.Log != nil {
+				ends[replica.Broker] = replica.Log.EndOffset
+			}
+		}
+		var longestStopped int64
+		for _, n := range r.brokersIn(text) {
+			longestStopped = max(longestStopped, ends[n.id])
+			delete(ends, n.id)
+		}
+		isAsLong := func(end int64) bool { return end >= longestStopped }
+		if longestStopped > 0 && !slices.ContainsFunc(slices.Collect(maps.Values(ends)), isAsLong) {
+			r.count("a stop takes a best log away")
+		}
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/election"
 )
 
 // server is one listener of a running node.
@@ -299,6 +300,10 @@ func (s server) describeConfigs(q *kmsg.DescribeConfigsRequest, refuses bool) km
 			resource.ErrorCode = kerr.TopicAuthorizationFailed.Code
 		case refuses:
 			resource.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+		case isTopic && slices.Contains(asked.ConfigNames, election.UncleanKey):
+			resource.Configs = append(resource.Configs, kmsg.DescribeConfigsResponseResourceConfig{
+				Name: election.UncleanKey, Value: new("false"), Source: kmsg.ConfigSourceDefaultConfig,
+			})
 		case isTopic:
 			resource.Configs = append(resource.Configs, s.describeMinISR(asked.ResourceName))
 		default:

@@ -50,9 +50,8 @@ type world struct {
 	elected      map[string]bool // the next leader comes from printed advice
 	outdated     map[string]bool // a recovery has lost an acknowledged change of their ISR or leader
 
-	advice       *advice               // nil between two steps
-	copies       map[string][]*message // the logs that the operator has saved after a warning, by partition
-	electedEarly []string              // the partitions that a step has offered to elect before a start
+	advice *advice               // nil between two steps
+	copies map[string][]*message // the logs that the operator has saved after a warning, by partition
 
 	// These are printed, and not yet taken.
 	recoverySteps  []recovery.Step

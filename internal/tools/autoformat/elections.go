@@ -21,7 +21,7 @@ func (n *joiningNode) fixEndangered(image *metadata.Image, endangered []replica)
 	leader, found := lastLeader(image, endangered, n.Config.NodeID)
 	if !found || n.keepsOfflineReplica(image) {
 		return ifLost + "follow the steps that this command prints before you start another broker:\n" + plan +
-			"\n" + n.fixNoBroker(image) +
+			"\nif no broker runs, start one of the others for that command. Warning: " + election.StartWarning +
 			"\nonly if no other replica has the data, give up the records of these partitions: " + n.acceptCommand()
 	}
 	fix := ifLost + fmt.Sprintf("no election is needed: broker %d, the last known leader, runs, and leads again as soon "+
@@ -33,19 +33,6 @@ func (n *joiningNode) fixEndangered(image *metadata.Image, endangered []replica)
 	return fix + "first compare the logs: " + plan +
 		fmt.Sprintf("\nif that command chooses broker %d for all partitions, skip its steps, and run: ", leader) +
 		n.acceptCommand() + "\notherwise follow its steps"
-}
-
-// fixNoBroker returns the advice for the case that no broker can respond to the command of the elections.
-func (n *joiningNode) fixNoBroker(image *metadata.Image) string {
-	const fix = "if no broker runs, start one of the others for that command"
-	keepsReplica := n.keepsOfflineReplica(image)
-	warning := election.CrashWarning(image, func(p *metadata.Partition, broker int32) bool {
-		return p.Leader == metadata.NoLeader && (broker != n.Config.NodeID || keepsReplica)
-	})
-	if warning == "" {
-		return fix
-	}
-	return fix + ". " + warning
 }
 
 // keepsOfflineReplica reports whether the broker may have the best of several logs of an offline partition. A broker

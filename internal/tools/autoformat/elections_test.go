@@ -12,6 +12,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/tools/election"
 )
 
 // offlineCluster has the partitions of the topic orders, the fenced broker 3, and the running brokers 1 and 2. Each
@@ -77,8 +78,8 @@ func TestAdviceForHeldBroker(t *testing.T) {
 			[]metadata.Partition{{Replicas: of(1, 3), ELR: of(3), LastKnownELR: of(1)}}, nil, lastRuns + "run: " + accept},
 		{"the last leader would also win against a kept replica", []metadata.Partition{ledByOne, ledByOne},
 			[]string{"orders-1"}, "before you start another broker"},
-		{"two other replicas", []metadata.Partition{ledByThree}, nil, "first copy the log directories of brokers 1,2."},
-		{"one other replica", []metadata.Partition{{Replicas: of(1, 3), ISR: of(3)}}, nil, "for that command\nonly if"},
+		{"two other replicas", []metadata.Partition{ledByThree}, nil, election.StartWarning},
+		{"one other replica", []metadata.Partition{{Replicas: of(1, 3), ISR: of(3)}}, nil, election.StartWarning},
 		{"the last leader has a new disk", []metadata.Partition{onOtherDisk}, nil, elect + "\n"},
 		{"this broker has led one of them", []metadata.Partition{ledByOne, ledByThree}, nil, elect + "\n"},
 		{"this broker has kept one of them", []metadata.Partition{ledByThree, ledByThree, ledByThree},

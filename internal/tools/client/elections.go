@@ -19,7 +19,12 @@ type Elections struct {
 	watch    *health.Watch // of the last survey
 	surveyed *health.View  // the last survey
 	target   Node          // has responded to the last look, so a change needs no search for a node
+
+	hasNodeDown bool
 }
+
+// HasNodeDown reports whether the last Survey has found a node down, or no leader. It may have failed.
+func (e *Elections) HasNodeDown() bool { return e.hasNodeDown }
 
 // Elections returns the part that gives offline partitions a leader.
 func (c *Cluster) Elections() *Elections {
@@ -49,7 +54,8 @@ func (e *Elections) Survey(ctx context.Context, lost election.Lost) (*election.O
 		}
 		return unsettled(v, lost)
 	}
-	v, _, err := survey.Run(ctx, e.cluster)
+	v, leaderless, err := survey.Run(ctx, e.cluster)
+	e.hasNodeDown = leaderless || (v != nil && mayStartBroker(v))
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +67,7 @@ func (e *Elections) Survey(ctx context.Context, lost election.Lost) (*election.O
 	}
 	e.watch = v.Watch
 	e.surveyed = v
-	return outageIn(v), nil
+	return e.cluster.outageIn(ctx, v), nil
 }
 
 // unsettled returns why the plan for a view may be another one in a few seconds, or "".

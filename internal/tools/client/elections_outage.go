@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"iter"
 	"maps"
 	"slices"
@@ -11,7 +12,7 @@ import (
 )
 
 // outageIn returns the offline partitions of a view that has all partitions, and the logs of the offline ones.
-func outageIn(v *health.View) *election.Outage {
+func (c *Cluster) outageIn(ctx context.Context, v *health.View) *election.Outage {
 	addProcesses(v, v.Offline)
 	q := v.Watch.Last
 	partitions, _ := v.Partitions.Get()
@@ -24,9 +25,11 @@ func outageIn(v *health.View) *election.Outage {
 		outage.Addresses[id], _ = n.BrokerAddress.Get()
 	}
 	for _, id := range brokersWithReplicas(partitions) {
-		isStarting := v.Watch.IsUp(id) && !isController(v, id)
-		if !v.Node(id).Unfenced.IsYes() && !isStarting {
-			outage.Fenced = append(outage.Fenced, id)
+		switch n := v.Node(id); {
+		case !v.Watch.IsUp(id):
+			outage.Down = append(outage.Down, id)
+		case !n.Unfenced.IsYes(), n.Responds.IsNo():
+			outage.Starting = append(outage.Starting, id)
 		}
 	}
 	silent := v.Watch.Silent(q.Voters)
@@ -34,6 +37,9 @@ func outageIn(v *health.View) *election.Outage {
 		if !slices.Contains(silent, voter.NodeID) {
 			outage.VotersUp = append(outage.VotersUp, voter.NodeID)
 		}
+	}
+	if len(outage.Partitions) > 0 {
+		c.addUnclean(ctx, v, outage)
 	}
 	return outage
 }
@@ -72,3 +78,7 @@ func brokersWithReplicas(partitions iter.Seq[*health.Partition]) []int32 {
 	}
 	return slices.Sorted(maps.Keys(brokers))
 }
+
+// mayStartBroker reports whether a view without partitions has a node that the operator may start. While ZooKeeper has
+// the partitions, the quorum does not elect their leaders.
+func mayStartBroker(v *health.View) bool { return v.HasNodeDown() && v.Migration != health.BeforeCopy }

@@ -61,7 +61,11 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 	v, leaderless, err := survey.run(ctx, c)
 	if leaderless {
 		status, err := leaderlessStatus(ctx, c, err)
-		return Verdict{Status: status}, err
+		verdict := Verdict{Status: status}
+		if q.Logs {
+			verdict.Warnings = []string{election.StartWarning}
+		}
+		return verdict, err
 	}
 	if v == nil {
 		return Verdict{}, err
@@ -78,8 +82,9 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 	}
 	// If an address belongs to another cluster, the partitions may be those of that cluster.
 	if q.Logs && !v.Partitions.IsUnknown() && v.Split() == nil {
-		verdict.Offline = outageIn(v)
-		verdict.Warnings = append(verdict.Warnings, verdict.Offline.Warnings()...)
+		verdict.Offline = c.outageIn(ctx, v)
+	} else if q.Logs && mayStartBroker(v) {
+		verdict.Warnings = append(verdict.Warnings, election.StartWarning)
 	}
 	return verdict, err
 }

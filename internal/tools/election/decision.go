@@ -3,7 +3,6 @@ package election
 import (
 	"slices"
 
-	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -21,7 +20,6 @@ const (
 	RepairDisk  Action = "repairDisk"  // a replica on a failed disk may have the best log
 	ReadLogs    Action = "readLogs"    // the log of a running replica is unknown
 	StopFirst   Action = "stopFirst"   // the last known leader has a worse log, and may win when other brokers start
-	ElectFirst  Action = "electFirst"  // the same, but another partition needs that broker
 	CheckDisks  Action = "checkDisks"  // Kafka may elect a broker that is starting, although it is declared lost
 	Wait        Action = "wait"        // a broker that is starting may have the best log
 	StartEmpty  Action = "startEmpty"  // all replicas are lost
@@ -111,26 +109,6 @@ func (d Decision) needs(action Action, brokers []int32) Decision {
 	d.Action = action
 	d.Brokers = append([]int32{}, brokers...)
 	return d
-}
-
-// Reason says why a decision has no leader, or is "" if it has one.
-func (d Decision) Reason() string {
-	brokers := sorted(d.Brokers)
-	switch d.Action {
-	case StartBroker, ElectFirst:
-		return brokersAre(brokers) + " down"
-	case Wait, CheckDisks:
-		return brokersAre(brokers) + " starting"
-	case StopBroker, StopFirst, StopEarlier:
-		return "Kafka would elect a shorter log on " + problem.Named("broker", brokers)
-	case RepairDisk:
-		return "a disk has failed on " + problem.Named("broker", brokers)
-	case ReadLogs:
-		return "the log is unknown on " + problem.Named("broker", sorted(d.brokersIn(Unknown)))
-	case StartEmpty:
-		return "all replicas are lost"
-	}
-	return ""
 }
 
 // isUrgent reports whether the controller may elect a bad winner even if the operator does nothing.

@@ -16,10 +16,10 @@
 // The best log has the highest leader epoch, and is the longest of those. A longer log of an older epoch lacks newer
 // records that were acknowledged. Its own end was acknowledged only if an unclean election has passed over it.
 //
-// The controller also elects by itself when a broker starts, so each Step is judged by what can follow it. A broker
-// starts only when that lets no log win that is known to be worse: the plan first stops the broker with that log, or
-// elects. If there is no such order, or if the winner cannot be compared, the step names the brokers that may lose
-// records.
+// A Step gives up only a replica that was read to be no better than another one, or that the operator has declared
+// lost. The controller also elects by itself when a broker starts, so a forecast of its choice orders the steps: a last
+// leader with a worse log stops first, and a last leader that is down starts first. The forecast knows nothing about
+// the logs that were not read, so it never calls a start safe, and StartWarning does not depend on it.
 //
 // Run carries out a plan, in batches:
 //
@@ -94,7 +94,8 @@ type Partition struct {
 	Replicas               []Replica // in the order of the assignment
 	ISR, ELR, LastKnownELR metadata.Brokers
 	// FixedOrder is set if a reassignment runs, which a reordering would replace, or if the controller refuses one.
-	FixedOrder bool
+	FixedOrder    bool
+	AllowsUnclean evidence.Fact // its topic's UncleanKey, as the controller applies it
 }
 
 // Key identifies a partition. A topic that is created again under its name has other keys.
@@ -138,6 +139,15 @@ func (p *Partition) OlderLogs() (best int32, older []*Replica) {
 		}
 	}
 	return winner.Broker, older
+}
+
+// lastLeaders returns the replica that has led last. It is empty if the metadata does not show that. Without an ELR,
+// the controller keeps the last leader in the ISR.
+func (p *Partition) lastLeaders() []int32 {
+	if p.ISR.Len() > 0 {
+		return p.ISR.IDs()
+	}
+	return common(p.LastKnownELR.IDs(), brokersOf(p.Replicas))
 }
 
 // running returns the replicas that can be elected.

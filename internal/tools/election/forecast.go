@@ -8,7 +8,8 @@ import "slices"
 // The brokers that are already starting count too.
 //
 // A member of the ELR leads if it was shut down cleanly. Otherwise it leaves the ELR when it registers, and an empty
-// ELR lets the last known leader win. The metadata does not show which of the two will happen.
+// ELR lets the last known leader win. The metadata does not show which of the two will happen. If the topic allows
+// unclean elections, any replica that arrives can win.
 func (d Decision) selfElected(started []int32) (winners []Replica) {
 	p := d.seen
 	arrives := func(r Replica) bool { return !r.Running && (r.isStarting() || slices.Contains(started, r.Broker)) }
@@ -24,7 +25,9 @@ func (d Decision) selfElected(started []int32) (winners []Replica) {
 		}
 	}
 	for _, r := range p.Replicas {
-		if slices.Contains(trusted, r.Broker) && (r.Running || arrives(r)) {
+		winsUncleanly := p.AllowsUnclean.IsYes() && arrives(r)
+		winsAsTrusted := slices.Contains(trusted, r.Broker) && (r.Running || arrives(r))
+		if winsUncleanly || winsAsTrusted {
 			winners = append(winners, r)
 		}
 	}
@@ -32,23 +35,17 @@ func (d Decision) selfElected(started []int32) (winners []Replica) {
 }
 
 // badWinners returns those of selfElected that are known to be a bad choice: a log that was read to be worse than
-// another one, or a replica that is declared lost and has shown no record.
+// another one, or a replica that is declared lost and has shown no record, while another one may have some.
 func (d Decision) badWinners(started []int32) []Replica {
 	return slices.DeleteFunc(d.selfElected(started), func(r Replica) bool {
 		isWorse := !r.Log.IsUnknown() && !d.hasBestLog(r.Broker)
 		mayBeEmpty := slices.Contains(d.declared, r.Broker) && !r.hasRecords()
-		return len(d.losersTo(r)) == 0 || !(isWorse || mayBeEmpty)
-	})
-}
-
-// losersTo returns the brokers that may have records which a winner lacks. They delete them when they follow it.
-func (d Decision) losersTo(winner Replica) (losers []int32) {
-	for i, r := range d.seen.Replicas {
-		if r.Broker != winner.Broker && d.Replicas[i].State != DeclaredLost && !d.includes(winner, r) {
-			losers = append(losers, r.Broker)
+		mayLose := func(other Replica) bool {
+			isLost := slices.Contains(d.brokersIn(DeclaredLost), other.Broker)
+			return other.Broker != r.Broker && !isLost && !d.includes(r, other)
 		}
-	}
-	return losers
+		return !(isWorse || mayBeEmpty) || !slices.ContainsFunc(d.seen.Replicas, mayLose)
+	})
 }
 
 // includes reports whether a winner is known to have each record of another replica that has not expired.
@@ -80,6 +77,11 @@ func (d Decision) diverged() (brokers []int32) {
 // awaited returns the brokers that the operator must start or repair before the logs can be compared.
 func (d Decision) awaited() []int32 { return slices.Concat(d.brokersIn(Down), d.brokersIn(Failed)) }
 
+// harmedBy returns the decisions in which the start of these brokers may let one of them win with a bad log.
+func (p Plan) harmedBy(started ...int32) Plan {
+	return p.waiting().where(func(d Decision) bool { return len(common(brokersOf(d.badWinners(started)), started)) > 0 })
+}
+
 // harmfulStarts returns those of the brokers whose start may let a bad winner lead. It assumes that the elections of
 // the plan have taken place, because their step comes first.
 func (p Plan) harmfulStarts(brokers []int32) []int32 {
@@ -95,39 +97,21 @@ func (p Plan) harmfulStarts(brokers []int32) []int32 {
 	})
 }
 
-// prematureStarts returns the members of an ELR whose start may let the last known leader win, while other replicas are
-// down. If those start first, the next plan can compare that leader's log.
-func (p Plan) prematureStarts() []int32 {
-	return p.With(StartBroker).collect(func(d Decision) []int32 {
-		eligible := d.seen.ELR.IDs()
-		mayWinUncleanly := len(without(brokersOf(d.selfElected(d.Brokers)), eligible)) > 0
-		if !mayWinUncleanly || len(without(d.Brokers, eligible)) == 0 {
-			return nil
-		}
-		return common(d.Brokers, eligible)
-	})
+// prematureStarts returns the members of the ELR that should wait while another replica is down. Their start may let
+// the last known leader win, and only a plan that has read the other log can prevent that.
+func (d Decision) prematureStarts() []int32 {
+	eligible := without(d.seen.ELR.IDs(), d.seen.lastLeaders())
+	if len(without(d.Brokers, eligible)) == 0 {
+		return nil
+	}
+	return common(d.Brokers, eligible)
 }
 
-// spareBestLogs replaces each stop of a last known leader that would take the best log of another partition away. That
-// partition would then wait for the stopped broker, and two such partitions would wait for each other.
-func (p Plan) spareBestLogs() {
-	stopped := p.With(StopBroker, StopFirst).Brokers()
-	needed := p.waiting().collect(func(d Decision) []int32 {
-		if d.logsDiffer() && len(without(d.bestBrokers(), stopped)) == 0 {
-			return d.bestBrokers()
-		}
+// behindLastLeader returns the brokers that an unclean election would choose if they started before the last leader.
+func (d Decision) behindLastLeader() []int32 {
+	last := common(d.seen.lastLeaders(), d.Brokers)
+	if len(last) == 0 || len(d.brokersIn(Running)) > 0 {
 		return nil
-	})
-	for i, d := range p {
-		if d.Action != StopFirst || len(common(d.Brokers, needed)) == 0 || !d.logsDiffer() {
-			continue
-		}
-		switch starting := d.brokersIn(Starting); {
-		case d.isUrgent(): // only the stop leaves time to copy files
-		case len(starting) > 0:
-			p[i] = d.needs(Wait, starting)
-		default:
-			p[i] = d.needs(ElectFirst, d.awaited())
-		}
 	}
+	return without(d.Brokers, last)
 }

@@ -14,7 +14,7 @@ import (
 	"kstorage/internal/kraft/record"
 )
 
-// This file finds each state of one partition on three brokers. Package controller decides each change.
+// This file finds each state of one or two partitions on three brokers. Package controller decides each change.
 
 // phase is what the process of a broker does.
 type phase string
@@ -37,19 +37,29 @@ var (
 	ordersID   = uuid.UUID{0x42}
 )
 
-// state is what the controller knows, with the phase of each broker. Equal states share one value.
+// state is what the controller knows about one partition, with the phase of each broker. Equal states share one value.
 type state struct {
 	metadata.Partition
-	phases [3]phase
-	image  *metadata.Image
-	ends   []*state // the result of settled
-	next   map[event]*state
-	known  map[string]*state // all states of this cluster, by their text
+	phases    [3]phase
+	isUnclean bool // its topic allows unclean elections
+	image     *metadata.Image
+	winners   []int32 // the result of plainWinners
+	next      map[event]*state
+	known     map[string]*state // all states of this partition, by their text
 }
 
 func (s *state) String() string {
-	return fmt.Sprintf("replicas %v, leader %d, ISR %v, ELR %v, last leader %v, brokers %q",
-		s.Replicas.IDs(), s.Leader, s.ISR.IDs(), s.ELR.IDs(), s.LastKnownELR.IDs(), s.phases)
+	return fmt.Sprintf("replicas %v, leader %d, ISR %v, ELR %v, last leader %v, unclean %t, brokers %q",
+		s.Replicas.IDs(), s.Leader, s.ISR.IDs(), s.ELR.IDs(), s.LastKnownELR.IDs(), s.isUnclean, s.phases)
+}
+
+func (s *state) isOffline() bool { return s.Leader == metadata.NoLeader }
+
+// isElectionDue reports whether unclean elections were allowed only after a replica had started. The controller then
+// elects a running replica within minutes, whatever the order of the starts.
+func (s *state) isElectionDue() bool {
+	runs := func(broker int32) bool { return s.phases[broker] == serving }
+	return s.isUnclean && s.isOffline() && slices.ContainsFunc(s.Replicas.IDs(), runs)
 }
 
 type eventKind int
@@ -61,6 +71,8 @@ const (
 	joinOrLag // a follower enters or leaves the ISR
 	electUnclean
 	reorderReplicas
+	allowUnclean
+	forbidUnclean
 )
 
 type event struct {
@@ -70,7 +82,7 @@ type event struct {
 }
 
 // healthyState has all replicas in sync.
-func healthyState(withELR bool, minISR string) *state {
+func healthyState(withELR bool, minISR string, replicas []int32) *state {
 	records := []record.Record{
 		&record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(features.LatestKafka)},
 	}
@@ -84,10 +96,10 @@ func healthyState(withELR bool, minISR string) *state {
 	p := record.NewPartition(1)
 	p.TopicID = ordersID
 	p.PartitionID = 0
-	p.Replicas = allBrokers
-	p.Directories = make([]uuid.UUID, len(allBrokers))
-	p.ISR = allBrokers
-	p.Leader = 0
+	p.Replicas = replicas
+	p.Directories = make([]uuid.UUID, len(replicas))
+	p.ISR = slices.Sorted(slices.Values(replicas))
+	p.Leader = replicas[0]
 	p.LeaderEpoch = 0
 	p.PartitionEpoch = 0
 	records = append(records, &record.Topic{Name: "orders", TopicID: ordersID}, p,
@@ -100,28 +112,13 @@ func healthyState(withELR bool, minISR string) *state {
 func stateOf(image *metadata.Image, phases [3]phase, known map[string]*state) *state {
 	s := &state{image: image, phases: phases, next: map[event]*state{}, known: known}
 	s.Partition, _ = image.Partition(ordersID, 0)
+	unclean, _ := image.Config(config.OfTopic, "orders", UncleanKey)
+	s.isUnclean = unclean == "true"
 	text := s.String()
 	if known[text] == nil {
 		known[text] = s
 	}
 	return known[text]
-}
-
-// offlineStates returns the states without a leader to which any events lead.
-func (s *state) offlineStates() []*state {
-	reached := []*state{s}
-	seen := map[*state]bool{s: true}
-	for i := 0; i < len(reached); i++ {
-		for _, kind := range []eventKind{advance, stop, crash, joinOrLag, electUnclean} {
-			for _, broker := range allBrokers {
-				if next := reached[i].after(event{kind: kind, broker: broker}); !seen[next] {
-					seen[next] = true
-					reached = append(reached, next)
-				}
-			}
-		}
-	}
-	return slices.DeleteFunc(reached, func(s *state) bool { return s.Leader != metadata.NoLeader })
 }
 
 func (s *state) after(e event) *state {
@@ -137,6 +134,11 @@ func (s *state) after(e event) *state {
 			c.Appended(draft)
 		}
 	}
+	if e.kind == allowUnclean || e.kind == forbidUnclean {
+		value := fmt.Sprint(e.kind == allowUnclean)
+		setting := &record.Config{ResourceType: config.OfTopic, ResourceName: "orders", Name: UncleanKey, Value: &value}
+		c.Appended(c.Draft(s.image.Offset+1, []record.Record{setting}))
+	}
 	s.next[e] = stateOf(c.Image(), phases, s.known)
 	return s.next[e]
 }
@@ -151,7 +153,7 @@ func (s *state) effectOf(e event) (phase, kmsg.Request) {
 		return stopped, s.heartbeat(e.broker, true)
 	case (e.kind == stop || e.kind == crash) && !now.isDown():
 		return crashed, s.heartbeat(e.broker, true)
-	case e.kind == joinOrLag && s.Leader != metadata.NoLeader:
+	case e.kind == joinOrLag && !s.isOffline():
 		return now, s.changeOfISR(e.broker)
 	case e.kind == electUnclean:
 		return now, &kmsg.ElectLeadersRequest{ElectionType: 1}
@@ -211,24 +213,97 @@ func (s *state) changeOfISR(follower int32) kmsg.Request {
 	}
 }
 
-// settled returns each state in which the starting brokers can end, whatever their order. It stops at a leader.
-func (s *state) settled() (ends []*state) {
-	if s.ends != nil {
-		return s.ends
-	}
-	if s.Leader != metadata.NoLeader || !slices.ContainsFunc(s.phases[:], phase.isStarting) {
-		return []*state{s}
+// plainWinners returns the leaders that the partition can get if all brokers start, in any order and without advice.
+// It includes metadata.NoLeader if the partition can stay offline.
+func (s *state) plainWinners() []int32 {
+	if s.winners != nil {
+		return s.winners
 	}
 	for _, broker := range allBrokers {
-		if !s.phases[broker].isStarting() {
-			continue
+		if s.isOffline() && s.phases[broker] != serving {
+			s.winners = sorted(slices.Concat(s.winners, s.after(event{kind: advance, broker: broker}).plainWinners()))
 		}
-		for _, end := range s.after(event{kind: advance, broker: broker}).settled() {
+	}
+	if s.winners == nil {
+		s.winners = []int32{s.Leader}
+	}
+	return s.winners
+}
+
+// states has the state of each partition, or nil in place of a second one. The controller decides for each partition
+// separately, so the partitions share only the events of the brokers.
+type states [2]*state
+
+func (c states) all() []*state {
+	if c[1] == nil {
+		return c[:1]
+	}
+	return c[:]
+}
+
+func (c states) phaseOf(broker int32) phase { return c[0].phases[broker] }
+
+func (c states) brokersThat(are func(phase) bool) []int32 {
+	return slices.DeleteFunc(slices.Clone(allBrokers), func(broker int32) bool { return !are(c.phaseOf(broker)) })
+}
+
+// after returns the states after an event of each of the brokers.
+func (c states) after(kind eventKind, brokers ...int32) states {
+	for _, broker := range brokers {
+		for i, s := range c.all() {
+			c[i] = s.after(event{kind: kind, broker: broker})
+		}
+	}
+	return c
+}
+
+func (c states) afterIn(partition int, e event) states {
+	c[partition] = c[partition].after(e)
+	return c
+}
+
+// reachable returns the states to which any events lead.
+func (c states) reachable() []states {
+	reached := []states{c}
+	seen := map[states]bool{c: true}
+	add := func(next states) {
+		if !seen[next] {
+			seen[next] = true
+			reached = append(reached, next)
+		}
+	}
+	for i := 0; i < len(reached); i++ {
+		for _, broker := range allBrokers {
+			for _, kind := range []eventKind{advance, stop, crash} {
+				add(reached[i].after(kind, broker))
+			}
+			for partition := range c.all() {
+				add(reached[i].afterIn(partition, event{kind: joinOrLag, broker: broker}))
+				add(reached[i].afterIn(partition, event{kind: electUnclean}))
+			}
+		}
+	}
+	return reached
+}
+
+// settlings remembers the results of settled.
+type settlings map[states][]states
+
+// settled returns the states in which the starting brokers can end, whatever their order.
+func (known settlings) settled(c states) (ends []states) {
+	if known[c] != nil {
+		return known[c]
+	}
+	for _, broker := range c.brokersThat(phase.isStarting) {
+		for _, end := range known.settled(c.after(advance, broker)) {
 			if !slices.Contains(ends, end) {
 				ends = append(ends, end)
 			}
 		}
 	}
-	s.ends = ends
+	if ends == nil {
+		ends = []states{c}
+	}
+	known[c] = ends
 	return ends
 }

@@ -1,204 +1,215 @@
 package election
 
 import (
-	"context"
+	"flag"
 	"fmt"
 	"iter"
-	"regexp"
+	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
-	"kstorage/internal/base/evidence"
-	"kstorage/internal/base/problem"
-	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/testing/tier"
 )
 
-// TestEveryOutage follows the steps from each outage of one partition with three replicas: each state that the
-// controller can reach, each log on each disk, and each list of --lost-disks, true or not. The operator reads only the
-// text, and copies the files that a warning names. The brokers start in each possible order.
+// These tests follow the steps from outages on three brokers until all brokers run: each state that the controller can
+// reach, each log on each disk, and each list of --lost-disks, true or not. The brokers start in each possible order.
 //
 //   - The steps end with a leader, or say that no replica is left.
-//   - Each acknowledged record of any disk is then on the leader or in a copy.
+//   - A record is deleted only after a warning. An election needs a warning that names the broker.
 //   - No log wins that was read to be worse than another one.
-//   - A step warns only if it deletes a record in some outage that looks the same.
-func TestEveryOutage(t *testing.T) {
-	clusters := []struct {
-		withELR bool
-		minISR  string
-		lists   int // how many of allLists
-	}{{true, "2", tier.Count(2, 8)}, {false, "2", 8}, {true, "1", 8}, {true, "3", 2}}
-	for _, c := range clusters[:tier.Count(1, len(clusters))] {
-		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-			e := &enumeration{
-				T: t, followed: map[position]bool{}, advice: map[outage]*advice{}, isNeeded: map[string]bool{},
-				faults: map[string]int{},
+//   - A numbered step gives up only a replica that was read to be no better, or that the operator has declared lost.
+//   - If a topic allows unclean elections, a warning says so, and no broker starts before the last leader.
+//   - Without diverged logs or a false list, no partition keeps fewer records than in the worst order of plain starts.
+//     No warning excuses that.
+
+var (
+	seed    = flag.Uint64("seed", 1, "the seed of TestOutagesOfTwoPartitions")
+	samples = flag.Int("outages", 4000, "how many outages TestOutagesOfTwoPartitions draws for each kind of cluster")
+)
+
+// clusterKind has the settings that decide which states the controller can reach.
+type clusterKind struct {
+	withELR bool
+	minISR  string
+}
+
+var (
+	allKinds = []clusterKind{{true, "2"}, {false, "2"}, {true, "1"}, {true, "3"}}
+	allLists = []string{"", "0", "1", "2", "0,1", "0,2", "1,2", "0,1,2"}
+)
+
+// reachable returns the states of one or two partitions with these assignments. The first partition is offline.
+func (k clusterKind) reachable(t *testing.T, assignments ...[]int32) []states {
+	var healthy states
+	for i, replicas := range assignments {
+		healthy[i] = healthyState(k.withELR, k.minISR, replicas)
+	}
+	all := slices.DeleteFunc(healthy.reachable(), func(c states) bool { return !c[0].isOffline() })
+	if len(all) < 500 {
+		t.Fatalf("the events reach only %d states", len(all))
+	}
+	return all
+}
+
+// eachLogs returns each way to give every broker one of the choices.
+func eachLogs(choices []records) iter.Seq[logs] {
+	n := len(choices)
+	return func(yield func(logs) bool) {
+		for i := range n * n * n {
+			if !yield(logs{choices[i%n], choices[i/n%n], choices[i/n/n]}) {
+				return
 			}
-			states := healthyState(c.withELR, c.minISR).offlineStates()
-			if len(states) < 500 {
-				t.Fatalf("the events reach only %d states", len(states))
-			}
-			count := 0
-			for _, s := range states {
-				for o := range outagesIn(s, allLists[:c.lists]) {
-					e.follow(o, o.disowned(), nil)
-					count++
+		}
+	}
+}
+
+func TestEveryOutageOfOnePartition(t *testing.T) {
+	type variant struct {
+		clusterKind
+		lists                               int // how many of allLists
+		isCombined, isUnclean, hidesSetting bool
+	}
+	usual := allKinds[0]
+	variants := []variant{
+		{clusterKind: usual, lists: tier.Count(2, 8)},
+		{clusterKind: allKinds[1], lists: 8},
+		{clusterKind: allKinds[2], lists: 8},
+		{clusterKind: allKinds[3], lists: 2},
+		{clusterKind: usual, lists: 2, isCombined: true},
+		{clusterKind: usual, lists: 2, isUnclean: true},
+		{clusterKind: allKinds[1], lists: 2, isUnclean: true, hidesSetting: true},
+	}
+	for _, v := range variants[:tier.Count(1, len(variants))] {
+		t.Run(fmt.Sprintf("%+v", v), func(t *testing.T) {
+			e := newEnumeration(t)
+			for _, c := range v.reachable(t, allBrokers) {
+				if v.isUnclean {
+					c = c.afterIn(0, event{kind: allowUnclean})
+				}
+				if v.hidesSetting && c[0].isElectionDue() {
+					continue
+				}
+				o := outage{states: c, isCombined: v.isCombined, hidesSetting: v.hidesSetting}
+				for _, o.lost = range allLists[:v.lists] {
+					for o.logs[0] = range eachLogs(allLogs) {
+						e.play(o)
+					}
 				}
 			}
-			for warning, isNeeded := range e.isNeeded {
-				if !isNeeded {
-					e.fault("a needless warning", warning)
-				}
-			}
-			t.Logf("%d states, %d outages, %d warnings, faults: %v", len(states), count, len(e.isNeeded), e.faults)
 		})
 	}
 }
 
-// records is a set of acknowledged records. Each bit stands for a range of them.
-type records uint8
-
-const (
-	emptyLog      records = 0b0000
-	shortLog      records = 0b0001
-	wholeLog      records = 0b0011
-	divergedShort records = 0b0101 // an unclean election has passed over these two
-	divergedLong  records = 0b1101
-)
-
-var (
-	allLogs = []records{emptyLog, shortLog, divergedShort, divergedLong, wholeLog} // the best one comes last
-	logEnds = map[records]Log{
-		emptyLog:      {LastEpoch: NoEpoch},
-		shortLog:      {EndOffset: 60, LastEpoch: 0},
-		divergedShort: {EndOffset: 80, LastEpoch: 0},
-		divergedLong:  {EndOffset: 150, LastEpoch: 0},
-		wholeLog:      {EndOffset: 100, LastEpoch: 2},
-	}
-)
-
-// outage is the Cluster of one case.
-type outage struct {
-	state *state
-	logs  [3]records
-	lost  string // the list of --lost-disks
-}
-
-func (o outage) String() string {
-	return fmt.Sprintf("%v, logs %04b, --lost-disks %q", o.state, o.logs, o.lost)
-}
-
-var allLists = []string{"", "0", "1", "2", "0,1", "0,2", "1,2", "0,1,2"}
-
-func outagesIn(s *state, lists []string) iter.Seq[outage] {
-	n := len(allLogs)
-	return func(yield func(outage) bool) {
-		for _, lost := range lists {
-			for i := range n * n * n {
-				if !yield(outage{s, [3]records{allLogs[i%n], allLogs[i/n%n], allLogs[i/n/n]}, lost}) {
-					return
-				}
+// TestEveryBlackoutOfTwoPartitions has all outages in which two partitions are offline, no broker is starting, no logs
+// have diverged, and nothing is declared lost. Their needs conflict most often there.
+func TestEveryBlackoutOfTwoPartitions(t *testing.T) {
+	tier.Long(t)
+	e := newEnumeration(t)
+	for _, c := range allKinds[0].reachable(t, allBrokers, []int32{1, 2, 0}) {
+		if !c[1].isOffline() || len(c.brokersThat(phase.isStarting)) > 0 {
+			continue
+		}
+		o := outage{states: c}
+		for o.logs[0] = range eachLogs(linearLogs) {
+			for o.logs[1] = range eachLogs(linearLogs) {
+				e.play(o)
 			}
 		}
 	}
 }
 
-// disowned returns the records that the operator has wrongly declared lost, and of which nothing can be seen.
-func (o outage) disowned() (all records) {
-	for broker, phase := range o.state.phases {
-		if phase.isDown() && strings.Contains(o.lost, strconv.Itoa(broker)) {
-			all |= o.logs[broker]
+// TestOutagesOfTwoPartitions draws from the other outages of two partitions, which are billions.
+func TestOutagesOfTwoPartitions(t *testing.T) {
+	tier.Long(t)
+	for _, kind := range allKinds {
+		for _, second := range [][]int32{{1, 2, 0}, {2, 1}} {
+			t.Run(fmt.Sprint(kind, second), func(t *testing.T) {
+				e := newEnumeration(t)
+				all := kind.reachable(t, allBrokers, second)
+				settled := slices.DeleteFunc(slices.Clone(all), func(c states) bool {
+					return len(c.brokersThat(phase.isStarting)) > 0
+				})
+				random := rand.New(rand.NewPCG(*seed, 0))
+				for e.played < *samples {
+					if o := drawOutage(random, pick(random, all, settled)); o.isPossible() {
+						e.play(o)
+					}
+				}
+				if t.Failed() {
+					t.Logf("replay: go test ./internal/tools/election -run TestOutagesOf -seed=%d -outages=%d", *seed, *samples)
+				}
+			})
 		}
 	}
-	return all
 }
 
-func (o outage) recordsOf(brokers []int32) (all records) {
-	for _, broker := range brokers {
-		all |= o.logs[broker]
+func pick[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }
+
+// drawOutage favours the outages in which the steps must keep as much as plain starts.
+func drawOutage(random *rand.Rand, from []states) outage {
+	o := outage{
+		states:       pick(random, from...),
+		lost:         pick(random, "", pick(random, allLists...), fmt.Sprint(random.IntN(3), ":", topics[0], ":0")),
+		isCombined:   pick(random, false, true),
+		hidesSetting: pick(random, false, false, false, true),
 	}
-	return all
-}
-
-// withReadLogs returns the outage without the logs that no client can read.
-func (o outage) withReadLogs() outage {
-	for broker, phase := range o.state.phases {
-		if phase != serving {
-			o.logs[broker] = emptyLog
+	lost, _ := ParseLost(o.lost)
+	isListTrue := pick(random, true, true, false)
+	choices := pick(random, linearLogs, linearLogs, allLogs)
+	for i, s := range o.states {
+		for _, broker := range s.Replicas.IDs() {
+			if !isListTrue || !lost.has(broker, topics[i], 0) {
+				o.logs[i][broker] = pick(random, choices...)
+			}
+		}
+		if !o.hidesSetting && pick(random, false, false, true) {
+			o.states = o.states.afterIn(i, event{kind: allowUnclean})
 		}
 	}
-	return o
+	return o.in(o.states)
 }
 
-// partition returns what a client sees.
-func (o outage) partition() Partition {
-	s := o.state
-	p := Partition{Topic: "orders", Leader: s.Leader, ISR: s.ISR, ELR: s.ELR, LastKnownELR: s.LastKnownELR}
-	for _, broker := range s.Replicas.IDs() {
-		r := Replica{Broker: broker, Running: !s.image.Broker(broker).Fenced, Fetches: s.phases[broker].isStarting()}
-		if r.Running {
-			r.Log = evidence.Of(logEnds[o.logs[broker]])
+// isPossible reports whether each replica that the controller would trust in place of a leader has that leader's log.
+// The leader could not have acknowledged its records otherwise.
+func (o outage) isPossible() bool {
+	for i, s := range o.states.all() {
+		for _, broker := range slices.Concat(s.ISR.IDs(), s.ELR.IDs()) {
+			leavesELR := s.phases[broker] == crashed || s.phases[broker] == startedDirty
+			if !s.isOffline() && !leavesELR && o.logs[i][broker] != o.logs[i][s.Leader] {
+				return false
+			}
 		}
-		p.Replicas = append(p.Replicas, r)
 	}
-	best, older := p.OlderLogs()
-	for _, r := range older {
-		r.IsPrefix = evidence.Is(o.logs[r.Broker]&^o.logs[best] == 0)
-	}
-	return p
+	return true
 }
 
-func (o *outage) Survey(context.Context, Lost) (*Outage, error) {
-	if o.state.Leader != metadata.NoLeader {
-		return &Outage{}, nil
-	}
-	return &Outage{Partitions: []Partition{o.partition()}}, nil
-}
-
-func (o *outage) Look(_ context.Context, keys []Key) (map[Key]Partition, error) {
-	return map[Key]Partition{keys[0]: o.partition()}, nil
-}
-
-func (o *outage) LookAtLogs(ctx context.Context, keys []Key) (map[Key]Partition, error) {
-	return o.Look(ctx, keys)
-}
-
-func (o *outage) Reorder(_ context.Context, assignments []Assignment) (Refusals, error) {
-	o.state = o.state.after(event{kind: reorderReplicas, order: metadata.BrokersOf(assignments[0].Replicas...)})
-	return nil, nil
-}
-
-func (o *outage) Elect(context.Context, []Key) (Refusals, error) {
-	o.state = o.state.after(event{kind: electUnclean})
-	return nil, nil
-}
-
-// advice is the first step for an outage, as the operator understands it.
-type advice struct {
-	text   string
-	seen   string   // all that the plan rests on, and the text
-	copied []int32  // the brokers that the warning names
-	ends   []*state // to which the step can lead; nil: no replica is left
-	lost   string   // the list of the next run
-
-	ifEmpty     []int32 // the condition of the alternative
-	lostIfEmpty string
-}
+// perPartition has some records of each partition.
+type perPartition [2]records
 
 // position is where the operator stands between two steps. Many outages lead to the same one.
 type position struct {
 	outage
-	saved records
+	saved perPartition // these need not survive
 }
 
 type enumeration struct {
 	*testing.T
-	followed map[position]bool
-	advice   map[outage]*advice // by outage.withReadLogs
-	isNeeded map[string]bool    // by advice.seen, for each warning
-	faults   map[string]int
+	settlings
+	played int
+	kept   map[position]perPartition // the results of follow
+	advice map[outage]*advice        // by outage.withReadLogs
+	lists  map[string]Lost
+	faults map[string]int
+}
+
+func newEnumeration(t *testing.T) *enumeration {
+	e := &enumeration{
+		T: t, settlings: settlings{}, kept: map[position]perPartition{}, advice: map[outage]*advice{},
+		lists: map[string]Lost{}, faults: map[string]int{},
+	}
+	t.Cleanup(func() { t.Logf("%d outages, faults: %v", e.played, e.faults) })
+	return e
 }
 
 // fault shows only the first example of each kind.
@@ -209,122 +220,193 @@ func (e *enumeration) fault(kind string, example ...any) {
 	}
 }
 
-// follow takes the steps to their end. The saved records need not survive.
-func (e *enumeration) follow(o outage, saved records, taken []string) {
-	const maxSteps = 6
-	if len(taken) > maxSteps {
-		e.fault("the steps lead in a circle", o, taken)
+// play follows the steps, and compares the outcome with that of plain starts.
+func (e *enumeration) play(o outage) {
+	const maxRemembered = 1_000_000
+	if len(e.kept)+len(e.advice) > maxRemembered {
+		clear(e.kept)
+		clear(e.advice)
+	}
+	e.played++
+	kept := e.follow(position{o, e.disowned(o)}, nil)
+	if !e.isComparable(o) {
 		return
 	}
-	if len(taken) > 0 {
-		if e.followed[position{o, saved}] {
-			return
+	for i, s := range o.states.all() {
+		worst := wholeLog
+		for _, winner := range s.plainWinners() {
+			worst &= o.logs[i].keptBy(winner)
 		}
-		defer func(p position) { e.followed[p] = true }(position{o, saved})
+		if worst&^kept[i] != 0 && !s.isElectionDue() && !e.losesEligibility(o, i) {
+			e.fault("the steps keep fewer records than any plain starts", o, topics[i], e.adviceFor(o.withReadLogs()).text)
+		}
 	}
-	a := e.adviceFor(o.withReadLogs())
+}
+
+// disowned returns the records that the operator has wrongly declared lost, and of which nothing can be seen.
+func (e *enumeration) disowned(o outage) (all perPartition) {
+	lost := e.parse(o.lost)
+	for i, s := range o.states.all() {
+		for _, broker := range allBrokers {
+			isUnseen := s.phases[broker].isDown() || (o.isCombined && s.phases[broker].isStarting())
+			if isUnseen && lost.has(broker, topics[i], 0) {
+				all[i] |= o.logs[i][broker]
+			}
+		}
+	}
+	return all
+}
+
+// isComparable reports whether no logs have diverged, and each replica in --lost-disks is empty.
+func (e *enumeration) isComparable(o outage) bool {
+	lost := e.parse(o.lost)
+	for i := range o.states.all() {
+		for broker, log := range o.logs[i] {
+			if log&^wholeLog != 0 || (log != emptyLog && lost.has(int32(broker), topics[i], 0)) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// losesEligibility reports whether a member of a partition's ELR is starting, although it has lost its replica of the
+// other partition. The steps stop it, or its empty replica could win. That stop is never clean, so it leaves this ELR.
+func (e *enumeration) losesEligibility(o outage, i int) bool {
+	lost := e.parse(o.lost)
+	return slices.ContainsFunc(o.states[i].ELR.IDs(), func(broker int32) bool {
+		return o.states.phaseOf(broker) == registered && !lost.has(broker, topics[i], 0) && lost.has(broker, topics[1-i], 0)
+	})
+}
+
+// follow takes the steps to their end. It returns the records that survive in each order of the starts.
+func (e *enumeration) follow(at position, taken []string) perPartition {
+	const maxSteps = 12
+	kept := perPartition{wholeLog, wholeLog}
+	if len(taken) > maxSteps {
+		e.fault("the steps lead in a circle", at.outage, taken)
+		return kept
+	}
+	if len(taken) > 0 {
+		if known, isKnown := e.kept[at]; isKnown {
+			return known
+		}
+	}
+	a := e.adviceFor(at.withReadLogs())
 	taken = append(slices.Clip(taken), a.text)
-	saved |= o.recordsOf(a.copied)
-	if a.ends == nil && o.recordsOf(allBrokers)&^saved != 0 {
-		e.fault("a replica is left", o, taken)
-	}
-	isAlternativeTrue := a.ifEmpty != nil && o.recordsOf(a.ifEmpty) == emptyLog
-	if isAlternativeTrue {
-		e.follow(outage{o.state, o.logs, a.lostIfEmpty}.withStopped(a.ifEmpty), saved, taken)
+	keepOnly := func(left perPartition) { kept = perPartition{kept[0] & left[0], kept[1] & left[1]} }
+	if a.ifEmpty != nil && at.logs[0].on(a.ifEmpty...)|at.logs[1].on(a.ifEmpty...) == emptyLog {
+		next := at
+		next.outage = at.in(at.states.after(stop, a.ifEmpty...))
+		next.lost = a.lostIfEmpty
+		keepOnly(e.follow(next, taken))
 	}
 	for _, end := range a.ends {
-		if end.Leader == metadata.NoLeader {
-			e.follow(outage{end, o.logs, a.lost}, saved, taken)
-			continue
+		next := at
+		next.onlyController = a.onlyController
+		next.outage = next.in(end)
+		next.lost = a.lost
+		for i := range end.all() {
+			next.saved[i] |= at.logs[i].on(a.copied[i]...)
 		}
-		winner := o.logs[end.Leader]
-		if o.recordsOf(a.copied)&^winner != 0 {
-			e.isNeeded[a.seen] = true
+		next.saved = e.checkStep(at.outage, a, next, taken)
+		if a.isLast {
+			keepOnly(next.left())
+		} else {
+			keepOnly(e.follow(next, taken))
 		}
-		if o.recordsOf(allBrokers)&^winner&^saved != 0 {
-			e.fault("a loss without a warning, by "+strings.Fields(a.text)[0], o, taken, end)
+	}
+	if len(taken) > 1 {
+		e.kept[at] = kept
+	}
+	return kept
+}
+
+func (o outage) left() (all perPartition) {
+	for i, s := range o.states.all() {
+		all[i] = o.logs[i].keptBy(s.Leader)
+	}
+	return all
+}
+
+// checkStep checks what one step has done. It returns the records that need no further warning.
+func (e *enumeration) checkStep(before outage, a *advice, after position, taken []string) perPartition {
+	if before.hasQuorum() && !after.hasQuorum() {
+		e.fault("a step stops the quorum", before, taken)
+	}
+	for i, s := range after.states.all() {
+		old := before.states[i]
+		unsaved := before.logs[i].on(allBrokers...) &^ after.saved[i]
+		hasWon := !s.isOffline() && s.Leader != old.Leader
+		deleted := unsaved &^ after.logs[i].on(allBrokers...)
+		if hasWon { // the brokers that are down delete theirs later
+			deleted |= unsaved & before.logs[i].keptBy(old.Leader) &^ before.logs[i][s.Leader]
 		}
-		read := o.withReadLogs().logs
-		isBetter := func(log records) bool { return slices.Index(allLogs, log) > slices.Index(allLogs, winner) }
-		if o.state.phases[end.Leader] == serving && slices.ContainsFunc(read[:], isBetter) {
-			e.fault("a log wins that was read to be worse", o, taken, end)
+		after.saved[i] |= deleted
+		failsOver := hasWon && !old.isOffline() && old.ELR.Contains(s.Leader) // to a replica that has started earlier
+		isWarned := a.warnsOfStart && (a.startsBroker || failsOver)
+		if deleted != 0 && !isWarned {
+			e.fault("a loss without a warning, by "+strings.Fields(a.text)[0], before, taken, s)
+		}
+		if a.isLast && old.isOffline() && unsaved != 0 {
+			e.fault("a replica is left", before, taken)
+		}
+		if hasWon && before.hasQuorum() {
+			e.checkWinner(before, i, s.Leader, taken)
+		}
+	}
+	return after.saved
+}
+
+func (e *enumeration) checkWinner(before outage, i int, winner int32, taken []string) {
+	old := before.states[i]
+	read := before.withReadLogs().logs[i]
+	isBetter := func(log records) bool { return log.isBetterThan(read[winner]) }
+	if old.phases[winner] == serving && slices.ContainsFunc(read[:], isBetter) {
+		e.fault("a log wins that was read to be worse", before, taken)
+	}
+	if !old.isUnclean || before.lost != "" {
+		return
+	}
+	last := common(slices.Concat(old.ISR.IDs(), old.LastKnownELR.IDs()), allBrokers)
+	areAllDown := len(without(old.Replicas.IDs(), before.states.brokersThat(phase.isDown))) == 0
+	if areAllDown && len(last) > 0 && !slices.Contains(last, winner) {
+		e.fault("a broker starts before the last leader", before, taken)
+	}
+}
+
+// checkGivenUp checks the replicas that the commands of the numbered steps add to --lost-disks.
+func (e *enumeration) checkGivenUp(o outage, steps []Step) {
+	declared := e.parse(o.lost)
+	for _, step := range steps {
+		list := e.parse(printed(printedLost, step.Command))
+		for i, s := range o.states.all() {
+			var kept, added []int32
+			for _, broker := range s.Replicas.IDs() {
+				if list.has(broker, topics[i], 0) && !declared.has(broker, topics[i], 0) {
+					added = append(added, broker)
+				} else {
+					kept = append(kept, broker)
+				}
+			}
+			for _, broker := range added {
+				isAsGood := func(other int32) bool {
+					return s.phases[other] == serving && !o.logs[i][broker].isBetterThan(o.logs[i][other])
+				}
+				isRead := s.phases[broker] == serving && s.isOffline()
+				if step.Alternative == "" && !(isRead && slices.ContainsFunc(kept, isAsGood)) {
+					e.fault("a numbered step gives up a replica that may be better", o, step.Text, step.Command)
+				}
+			}
 		}
 	}
 }
 
-func (o outage) withStopped(brokers []int32) outage {
-	for _, broker := range brokers {
-		o.state = o.state.after(event{kind: stop, broker: broker})
-	}
-	return o
-}
-
-var (
-	printedBrokers = regexp.MustCompile(`brokers? ([\d,]*\d)`)
-	printedWarning = regexp.MustCompile(`can delete records of brokers? ([\d,]*\d).* first copy`)
-	printedLost    = regexp.MustCompile(`--lost-disks (\S+)`)
-	printedCode    = regexp.MustCompile(`--confirm (\S+)`)
-)
-
-// printed returns the group of the first match, or "".
-func printed(pattern *regexp.Regexp, text string) string {
-	if match := pattern.FindStringSubmatch(text); match != nil {
-		return match[1]
-	}
-	return ""
-}
-
-func (e *enumeration) brokersIn(pattern *regexp.Regexp, text string) []int32 {
-	return mustParse(e.T, printed(pattern, text)).brokers
-}
-
-func (e *enumeration) adviceFor(o outage) *advice {
-	if a := e.advice[o]; a != nil {
-		return a
-	}
-	lost := mustParse(e.T, o.lost)
-	steps := NewPlan([]Partition{o.partition()}, lost).Steps(Invocation{Lost: lost, Outage: &Outage{}})
-	first, last := steps[0], steps[len(steps)-1]
-	a := &advice{text: first.Text, copied: e.brokersIn(printedWarning, first.Text), ends: e.take(o, first), lost: o.lost}
-	if first.Command != "" {
-		a.lost = printed(printedLost, first.Command)
-	}
-	if strings.HasPrefix(last.Text, "Only if") {
-		a.ifEmpty = e.brokersIn(printedBrokers, last.Text)
-		a.lostIfEmpty = printed(printedLost, last.Command)
-	}
-	if a.copied != nil && !strings.HasPrefix(a.text, "Stop") { // a stop warns of the election that follows it
-		a.seen = fmt.Sprint(o.partition(), o.lost, a.text)
-		if _, isKnown := e.isNeeded[a.seen]; !isKnown {
-			e.isNeeded[a.seen] = false
+func (e *enumeration) checkUncleanWarning(o outage, warnings []string) {
+	for i, s := range o.states.all() {
+		namesTopic := func(w string) bool { return strings.Contains(w, UncleanKey) && strings.Contains(w, topics[i]) }
+		if s.isOffline() && (s.isUnclean || o.hidesSetting) != slices.ContainsFunc(warnings, namesTopic) {
+			e.fault("a wrong warning about unclean elections", o, warnings)
 		}
 	}
-	e.advice[o] = a
-	return a
-}
-
-// take returns the states to which a step can lead.
-func (e *enumeration) take(o outage, step Step) []*state {
-	brokers := e.brokersIn(printedBrokers, step.Text)
-	begins := func(verb string) bool { return strings.HasPrefix(step.Text, verb+problem.Named(" broker", brokers)) }
-	switch {
-	case begins("Stop"):
-		return []*state{o.withStopped(brokers).state}
-	case begins("Start"):
-		for _, broker := range brokers {
-			o.state = o.state.after(event{kind: advance, broker: broker})
-		}
-		return o.state.settled()
-	case begins("Wait until"):
-		return o.state.settled()
-	case begins("Elect"):
-		lost := mustParse(e.T, printed(printedLost, step.Command))
-		if result, err := Run(e.Context(), &o, lost, printed(printedCode, step.Command)); !result.Done() {
-			e.fault("the election fails", o, err)
-		}
-		return []*state{o.state}
-	case !strings.HasPrefix(step.Text, "No replica"):
-		e.Fatalf("the operator does not understand the step %q", step.Text)
-	}
-	return nil
 }

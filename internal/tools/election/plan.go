@@ -11,7 +11,6 @@ func NewPlan(partitions []Partition, lost Lost) Plan {
 	for _, p := range partitions {
 		plan = append(plan, decide(p, lost))
 	}
-	plan.spareBestLogs()
 	return plan
 }
 
@@ -37,20 +36,16 @@ func (p Plan) IsUrgent() bool { return slices.ContainsFunc(p, Decision.isUrgent)
 
 // DifferingFirst returns the decisions, beginning with those in which the choice of the leader matters.
 func (p Plan) DifferingFirst() Plan {
-	differing := Plan{}
-	var equal Plan
-	for _, d := range p {
-		if d.logsDiffer() {
-			differing = append(differing, d)
-		} else {
-			equal = append(equal, d)
-		}
-	}
-	return append(differing, equal...)
+	return slices.Concat(p.where(Decision.logsDiffer), p.where(func(d Decision) bool { return !d.logsDiffer() }))
 }
 
 // Brokers returns the brokers that the decisions name, in order.
 func (p Plan) Brokers() []int32 { return p.collect(func(d Decision) []int32 { return d.Brokers }) }
+
+// toStop returns the brokers that the steps stop, now or after the elections.
+func (p Plan) toStop() []int32 {
+	return p.With(StopBroker, StopFirst, StopEarlier, RepairDisk).Brokers()
+}
 
 // Leaders returns the brokers that the decisions elect, in order.
 func (p Plan) Leaders() []int32 {

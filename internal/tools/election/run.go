@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -13,21 +14,16 @@ type Outage struct {
 	ClusterID  string
 	Partitions []Partition                      // all that have no leader, with their logs
 	Online     iter.Seq2[Key, metadata.Brokers] // the other partitions, with their ISRs; nil: none
-	Fenced     []int32                          // the brokers with replicas, unless they serve or are starting
+	Down       []int32                          // the brokers with replicas whose nodes do not fetch the metadata
+	Starting   []int32                          // those whose nodes fetch it, but that are not in service
 	Addresses  map[int32]string                 // of the brokers
 	Voters     int
 	VotersUp   []int32
 	// FailedLeaders describes each broker that has failed, but leads partitions until it is fenced.
 	FailedLeaders []string
-}
-
-// Warnings says why the partitions may not be all.
-func (o *Outage) Warnings() (warnings []string) {
-	for _, finding := range o.FailedLeaders {
-		warnings = append(warnings, finding+", so more partitions may go offline: run this command again in a few "+
-			"seconds, and stop that broker if it stays so")
-	}
-	return warnings
+	// Unclean has the setting of each topic in which a replica is out of sync, if any partition is offline.
+	Unclean map[string]Unclean
+	Admin   shell.Target // the options that name the cluster for Kafka's tools
 }
 
 // Assignment is an order of the replicas that a partition already has.
@@ -69,16 +65,6 @@ func (r Result) Done() bool {
 	return r.Outage != nil && len(r.Outage.FailedLeaders) == 0 && len(r.Plan.With(StartEmpty)) == len(r.Plan)
 }
 
-// MayStart returns the brokers that are down, and whose start cannot change the leader of an offline partition that
-// still has records.
-func (r Result) MayStart() []int32 {
-	if len(r.Outage.FailedLeaders) > 0 {
-		return nil
-	}
-	atStake := r.Plan.where(func(d Decision) bool { return d.Action != StartEmpty })
-	return without(r.Outage.Fenced, atStake.collect(Decision.assignment))
-}
-
 // batchSize is what Kafka's own periodic elections take. Its controller handles no heartbeat during a request, and logs
 // each unclean election.
 const batchSize = 1000
@@ -91,13 +77,9 @@ type run struct {
 	refused   Refusals // of reorderings
 }
 
-// Run makes a plan, and carries it out if code is its Code. An error comes with what was done up to then.
-func Run(ctx context.Context, cluster Cluster, lost Lost, code string) (Result, error) {
-	return RunWithProgress(ctx, cluster, lost, code, func(int, int) {})
-}
-
-// RunWithProgress is Run that reports between two batches how many of the planned partitions have got their leader.
-func RunWithProgress(
+// Run makes a plan, and carries it out if code is its Code. Between two batches, it reports how many of the planned
+// partitions have got their leader. An error comes with what was done up to then.
+func Run(
 	ctx context.Context, cluster Cluster, lost Lost, code string, report func(elected, planned int),
 ) (Result, error) {
 	r := &run{Result: Result{Lost: lost}, cluster: cluster, confirmed: parseCode(code), refused: Refusals{}}
@@ -140,6 +122,6 @@ func (r *run) survey(ctx context.Context) error {
 	}
 	r.Outage = outage
 	r.Plan = NewPlan(outage.Partitions, r.Lost)
-	r.Warnings = append(r.Warnings, outage.Warnings()...)
+	r.Warnings = append(r.Warnings, r.Plan.Warnings(outage, r.Lost)...)
 	return nil
 }

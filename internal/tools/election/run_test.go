@@ -96,7 +96,7 @@ func become(r Replica) func(*Partition) {
 // confirm makes a plan in which broker 3 is lost, and confirms it.
 func (c *racingCluster) confirm(t *testing.T) (Result, error) {
 	lost := mustParse(t, "3")
-	return Run(t.Context(), c, lost, NewPlan([]Partition{c.partition}, lost).Code(""))
+	return Run(t.Context(), c, lost, NewPlan([]Partition{c.partition}, lost).Code(""), func(int, int) {})
 }
 
 func TestChangesDuringRun(t *testing.T) {

@@ -48,17 +48,17 @@ func (p Plan) Steps(in Invocation) []Step {
 		p.With(ReadLogs).readSteps(),
 		p.With(Wait).waitSteps(in),
 	)
-	return slices.Concat(
-		p.withStartSteps(in, steps),
-		p.With(StartEmpty).emptySteps(),
-	)
+	started, delayed := p.orderStarts(len(steps) > 0)
+	steps = p.withStartSteps(in, steps, started, delayed)
+	steps = slices.Insert(steps, len(checks), p.turnOffSteps(in.Outage, started)...)
+	return append(steps, p.With(StartEmpty).emptySteps()...)
 }
 
-// electionSteps asks to stop or to give up brokers only when no election is left, because an election may need them.
+// electionSteps asks to stop brokers only when no election is left, because an election may need them.
 func (p Plan) electionSteps(in Invocation) []Step {
 	ready := p.With(Elect, Reorder)
 	if len(ready) == 0 {
-		return slices.Concat(p.With(StopEarlier).stopEarlierSteps(in), p.With(ElectFirst).electFirstSteps(in))
+		return p.With(StopEarlier).stopEarlierSteps(in)
 	}
 	text := fmt.Sprintf("Elect %s for %s.", problem.Named("broker", ready.Leaders()), ready.counted())
 	if lost := ready.LostBrokers(); len(lost) > 0 {
@@ -68,25 +68,6 @@ func (p Plan) electionSteps(in Invocation) []Step {
 	return []Step{{
 		Text:    text + ready.controllerWarning() + ready.divergenceWarning(),
 		Command: Command(in.Connection, in.Lost).With("--confirm", p.Code(in.Outage.ClusterID)).String(),
-	}}
-}
-
-func (p Plan) electFirstSteps(in Invocation) []Step {
-	if len(p) == 0 {
-		return nil
-	}
-	var unread loss
-	for _, d := range p {
-		unread.add(d, d.Brokers)
-	}
-	lastLeaders := p.collect(func(d Decision) []int32 { return d.seen.LastKnownELR.IDs() })
-	text := fmt.Sprintf("Elect a leader for %s without %s, or Kafka may elect a shorter log on %s. "+
-		"A stop would take away the best log of another partition.",
-		p.counted(), problem.Named("broker", p.Brokers()), problem.Named("broker", lastLeaders))
-	text += unread.warning("The log of a broker that is down cannot be read. The election")
-	return []Step{{
-		Text:    text + " Then run this instead of the other steps.",
-		Command: in.command(in.Lost.with(p, func(d Decision) []int32 { return d.Brokers })),
 	}}
 }
 
@@ -106,17 +87,17 @@ func (p Plan) readSteps() []Step {
 	text := fmt.Sprintf("Do not elect a leader for %s yet, because some logs could not be read (%s). "+
 		"Correct that, and run this command again. For another listener, on which each broker has its own address, "+
 		"pass --bootstrap-server and --command-config.", p.counted(), problem.Abbreviate(reasons, 3))
-	return []Step{{Text: text + p.startWarning(nil)}}
+	return []Step{{Text: text}}
 }
 
 func (p Plan) waitSteps(in Invocation) []Step {
 	if len(p) == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("Wait until %s in service, and run this command again. "+
+	text := fmt.Sprintf("Wait until %s %s in service, and run this command again. "+
 		"A broker that is starting may have the longest log of %s. If it stays fenced, check its log, or stop it.",
-		brokersAre(p.Brokers()), p.counted())
-	return []Step{{Text: text + p.startWarning(nil), Command: in.command(in.Lost)}}
+		problem.Named("broker", p.Brokers()), problem.ForCount(p.Brokers(), "is", "are"), p.counted())
+	return []Step{{Text: text, Command: in.command(in.Lost)}}
 }
 
 func (p Plan) emptySteps() []Step {
@@ -129,7 +110,3 @@ func (p Plan) emptySteps() []Step {
 }
 
 func (p Plan) counted() string { return problem.Counted(len(p), "partition") }
-
-func brokersAre(ids []int32) string {
-	return problem.Named("broker", ids) + problem.ForCount(ids, " is", " are")
-}

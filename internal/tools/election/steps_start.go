@@ -4,35 +4,51 @@ import (
 	"fmt"
 	"slices"
 
+	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
 )
 
-// withStartSteps adds the steps that bring replicas back to the earlier steps. A broker whose start would harm another
-// partition must wait. If no other step is left, it starts nevertheless, and the step warns.
-func (p Plan) withStartSteps(in Invocation, earlier []Step) []Step {
+// orderStarts returns the brokers to start now, and those that must wait. A broker whose start would harm another
+// partition waits as long as the plan has another step.
+func (p Plan) orderStarts(hasOtherSteps bool) (started, delayed []int32) {
 	wanted := p.With(StartBroker, RepairDisk).Brokers()
-	delayed := p.harmfulStarts(p.collect(Decision.awaited))
-	if len(earlier) == 0 && len(without(wanted, delayed)) == 0 {
-		delayed = without(delayed, wanted)
+	delayed = p.harmfulStarts(p.collect(Decision.awaited))
+	if !hasOtherSteps && len(without(wanted, delayed)) == 0 {
+		// One start may free the others. It must end an outage, or the next plan would stop that broker again.
+		if i := slices.IndexFunc(wanted, func(broker int32) bool { return len(p.harmedBy(broker)) > 0 }); i >= 0 {
+			return wanted[i : i+1], without(delayed, wanted[i:i+1])
+		}
+		return wanted, without(delayed, wanted)
 	}
-	if later := sorted(slices.Concat(delayed, p.prematureStarts())); len(without(wanted, later)) > 0 {
-		delayed = later
-	}
-	started := without(wanted, delayed)
-	warning := p.waiting().startWarning(started)
-	if len(delayed) > 0 {
-		notYet := fmt.Sprintf(" Do not start %s yet, because Kafka could then elect a shorter or empty log.",
-			problem.Named("broker", delayed))
-		if len(started) > 0 {
-			warning += notYet
-		} else {
-			earlier[0].Text += notYet
+	// Partitions may need opposite orders. Each of these wishes then yields to the earlier ones.
+	down := p.With(StartBroker)
+	for _, later := range [][]int32{
+		down.whereUnclean(evidence.Fact.IsYes).collect(Decision.behindLastLeader),
+		down.collect(Decision.prematureStarts),
+		down.whereUnclean(evidence.Fact.IsUnknown).collect(Decision.behindLastLeader),
+	} {
+		if all := sorted(slices.Concat(delayed, later)); len(without(wanted, all)) > 0 {
+			delayed = all
 		}
 	}
+	return without(wanted, delayed), delayed
+}
+
+// withStartSteps adds the steps that bring replicas back to the earlier steps.
+func (p Plan) withStartSteps(in Invocation, earlier []Step, started, delayed []int32) []Step {
+	warning := ""
+	if len(delayed) > 0 {
+		warning = fmt.Sprintf(" Do not start %s yet, because Kafka could then elect a shorter or empty log.",
+			problem.Named("broker", delayed))
+	}
+	if len(started) == 0 && len(delayed) > 0 {
+		earlier[0].Text += warning
+	}
+	warning += p.lostWinnerWarning(started)
 	return slices.Concat(
 		earlier,
 		p.With(StartBroker).limitedTo(started).startSteps(in, warning),
-		p.With(StartBroker, StopFirst, ElectFirst).lostDiskSteps(in, started),
+		p.With(StartBroker, StopFirst).lostDiskSteps(in, started),
 		p.With(RepairDisk).limitedTo(started).repairSteps(in, warning),
 	)
 }

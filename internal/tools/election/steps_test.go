@@ -3,6 +3,8 @@ package election
 import (
 	"maps"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"kstorage/internal/base/evidence"
@@ -51,7 +53,10 @@ func TestOrderOfSteps(t *testing.T) {
 			`^Elect broker 3 for 1 partition. Do not start broker 2 yet.*\n.*\nOnly if`},
 		{"two partitions need each other's last leader",
 			numbered(shortLeader, lastLedBy(1, running(3, 100, 0), down(2), running(1, 60, 0))), "",
-			`^Elect a leader for 2 partitions without broker 2,.* records of broker 2, .*\n.* 2:orders:0:1\n`},
+			`^Stop brokers 1,3 first,.*\n.* 1:orders:1,3:orders:0\nOnly if`},
+		{"a last leader stops although it has another best log", numbered(
+			lastLedBy(3, running(3, 60, 0), down(2), running(1, 70, 0)),
+			lastLedBy(3, running(3, 80, 0), down(2), running(1, 70, 0))), "", `^Stop broker 3 first,.*\n.* 3:orders:0\n`},
 		{"the ELR is already starting", numbered(
 			lastLedBy(3, running(3, 60, 0), starting(2), running(1, 100, 0)),
 			lastLedBy(3, running(3, 100, 0), starting(2), running(1, 60, 0))), "", `^Stop broker 3 now`},
@@ -60,7 +65,7 @@ func TestOrderOfSteps(t *testing.T) {
 			lastLedBy(1, running(3, 100, 0), down(2), running(1, 60, 0), running(4, 100, 0))), "",
 			`^Stop brokers 1,3 .*\n.* 1:orders:0:1,3:orders:0:1\n`},
 		{"no order helps", numbered(lastLedBy(2, down(2), down(3)), lastLedBy(3, down(2), down(3))), "2:orders:0,3:orders:1",
-			`^Start brokers 2,3 .* can delete records of brokers 2,3, so first copy their files of orders-0, orders-1`},
+			`^Start broker 2 .* Do not start broker 3 yet.* may then elect a replica in --lost-disks for orders-0\. To`},
 		{"the loser is longer", numbered(offline(running(2, 3, 2), running(1, 100, 0), down(3))), "3",
 			`^Elect broker 2 .* only on broker 3.* can delete records of broker 1, so first copy its files of orders-0\.\n`},
 		{"the loser could not be compared", numbered(offline(running(2, 100, 2), running(1, 60, 0))), "",
@@ -80,6 +85,8 @@ func TestStopNamesPartitionsThatGoOffline(t *testing.T) {
 		{Topic: "alone"}:  metadata.BrokersOf(3),
 		{Topic: "shared"}: metadata.BrokersOf(3, 1),
 	})}
+	unclean := *outage
+	unclean.Unclean = map[string]Unclean{"alone": {Allowed: evidence.Yes()}, "shared": {Allowed: evidence.Yes()}}
 	lost := mustParse(t, "3:orders:0")
 	failed := offline(Replica{Broker: 3, Failed: true})
 	failed.ID = 1
@@ -91,6 +98,72 @@ func TestStopNamesPartitionsThatGoOffline(t *testing.T) {
 	} {
 		steps := NewPlan([]Partition{p}, lost).Steps(Invocation{Lost: lost, Outage: outage})
 		requireMatch(t, steps[0].Text, `The stop takes alone-0 offline\.`)
+		if plan := NewPlan([]Partition{p}, lost); plan[0].Action != CheckDisks { // a starting broker leads nothing
+			steps = plan.Steps(Invocation{Lost: lost, Outage: &unclean})
+			requireMatch(t, steps[0].Text, `^Turn off unclean elections for alone until`)
+		}
+	}
+}
+
+func TestStartWarning(t *testing.T) {
+	failed := NewPlan([]Partition{offline(running(1, 9, NoEpoch), Replica{Broker: 2, Failed: true})}, Lost{})
+	for _, c := range []struct {
+		name   string
+		plan   Plan
+		outage Outage
+		lost   string
+		warns  bool
+	}{
+		{name: "all brokers run"},
+		{name: "a broker is down", outage: Outage{Down: []int32{2}}, warns: true},
+		{name: "it is declared lost", outage: Outage{Down: []int32{2}}, lost: "2"},
+		{name: "only one of its replicas is", outage: Outage{Down: []int32{2}}, lost: "2:orders:0", warns: true},
+		{name: "a lost broker is starting", outage: Outage{Starting: []int32{2}}, lost: "2", warns: true},
+		{name: "a repair will restart a broker", plan: failed, warns: true},
+	} {
+		if got := c.plan.Warnings(&c.outage, mustParse(t, c.lost)); slices.Contains(got, StartWarning) != c.warns {
+			t.Errorf("%s: %q", c.name, got)
+		}
+	}
+}
+
+func TestUncleanTopics(t *testing.T) {
+	// lastLed returns a partition whose brokers 1 and 2 have both stopped.
+	lastLed := func(topic string, leader int32) Partition {
+		return Partition{
+			Topic: topic, Leader: metadata.NoLeader, Replicas: []Replica{down(1), down(2)},
+			ELR: metadata.BrokersOf(leader), LastKnownELR: metadata.BrokersOf(leader),
+		}
+	}
+	own := Unclean{Allowed: evidence.Yes()}
+	inherited := Unclean{Allowed: evidence.Yes(), Inherited: true}
+	const line = `kafka-configs\.sh --bootstrap-controller c:1 --alter --add-config ` + UncleanKey + `=false `
+	for _, c := range []struct {
+		name          string
+		setting       Unclean
+		partitions    []Partition
+		step, warning string
+	}{
+		{"the topic allows them", own, []Partition{lastLed("a", 2)}, `^Start broker 2 .* Do not start broker 1 yet`,
+			` is on for a, .* run this line: ` + line + `--topic a$`},
+		{"the cluster allows them", inherited, []Partition{lastLed("a", 2), lastLed("b", 2)}, `^Start broker 2 `,
+			` is on for a, b, .* run this line: ` + line + `--entity-type brokers --entity-default$`},
+		{"the setting is unknown", Unclean{Allowed: evidence.Unknown("denied")}, []Partition{lastLed("a", 2)},
+			`^Start broker 2 `, `^cannot read whether \S+ is on for a: denied$`},
+		{"the last leaders differ", own, []Partition{lastLed("a", 2), lastLed("b", 1)},
+			`^Turn off unclean elections for a, b .* for each topic that this command still names\.\n` + line + `--topic a$`, ` is on for a, b,`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			outage := &Outage{Unclean: map[string]Unclean{}, Admin: shell.Target{"--bootstrap-controller", "c:1"}}
+			for i, p := range c.partitions {
+				c.partitions[i].AllowsUnclean = c.setting.Allowed
+				outage.Unclean[p.Topic] = c.setting
+			}
+			plan := NewPlan(c.partitions, Lost{})
+			first := plan.Steps(Invocation{Outage: outage})[0]
+			requireMatch(t, first.Text+"\n"+first.Command, c.step)
+			requireMatch(t, strings.Join(plan.Warnings(outage, Lost{}), "\n"), c.warning)
+		})
 	}
 }
 

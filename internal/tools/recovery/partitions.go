@@ -176,16 +176,16 @@ func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []strin
 }
 
 // crashWarning returns more sentences for a step after which brokers register, or "". That includes the start of the
-// controller, for which restarted brokers may be waiting.
+// controller, for which restarted brokers may be waiting. A replica can delete records only if it follows another one.
 func (o Options) crashWarning(image *metadata.Image) string {
 	lostDisks := o.lostDisks(image)
-	warning := election.CrashWarning(image, func(_ *metadata.Partition, broker int32) bool {
-		return !slices.Contains(lostDisks, broker)
-	})
-	if warning == "" {
-		return ""
+	for _, p := range image.AllPartitions() {
+		kept := slices.DeleteFunc(p.Replicas.IDs(), func(broker int32) bool { return slices.Contains(lostDisks, broker) })
+		if len(kept) > 1 && !p.NeverLed() {
+			return " Warning: " + election.StartWarning + "."
+		}
 	}
-	return " " + warning
+	return ""
 }
 
 // survivingBrokers counts the Kafka brokers that will be in service before any lost one is replaced. It leaves out a

@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/testing/crashdisk"
+	"kstorage/internal/tools/election"
 )
 
 func TestLostDisksAreNotPreferred(t *testing.T) {
@@ -53,7 +54,7 @@ func TestStartsWarnOnlyIfAWorseLogCanWin(t *testing.T) {
 		p := mustPlan(t, d, o, bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 4))
 		warnings := 0
 		for _, s := range p.Steps {
-			if strings.HasPrefix(s.Text, "Start ") && strings.Contains(s.Text, "copy the log directories of brokers 4,5.") {
+			if strings.HasPrefix(s.Text, "Start ") && strings.Contains(s.Text, election.StartWarning) {
 				warnings++
 			}
 		}
