@@ -12,9 +12,9 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
-	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/scram"
+	"kstorage/internal/storage/storedlog"
 )
 
 // State prints the metadata in a log directory or a snapshot, one line for each item and without secrets. The order
