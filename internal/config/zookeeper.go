@@ -81,8 +81,10 @@ func (c *Config) RefuseNewCluster(localHostName func() string) *problem.Problem 
 		format = format.With("--initial-controllers", "LIST")
 	}
 	return &problem.Problem{
-		What:  fmt.Sprintf("node %d is configured for a migration from ZooKeeper, which only Kafka 3.9 can begin", c.NodeID),
-		Where: fmt.Sprintf("%s (%s) and %s (%s)", migrationKey, c.Source(migrationKey), zooKeeperKey, c.Source(zooKeeperKey)),
+		What: fmt.Sprintf("node %d is configured for a migration from ZooKeeper, which only Kafka 3.9 can begin",
+			c.NodeID),
+		Where: fmt.Sprintf("%s (%s) and %s (%s)",
+			migrationKey, c.Source(migrationKey), zooKeeperKey, c.Source(zooKeeperKey)),
 		Fix: "to begin the migration, run this controller with Kafka 3.9. First format it with the cluster.id in the " +
 			"meta.properties of the brokers: " + format.String() + "\n" +
 			"without ZooKeeper, remove both lines: " + migrationKey + " and " + zooKeeperKey,

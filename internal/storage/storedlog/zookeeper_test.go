@@ -37,6 +37,8 @@ func TestReadMigration(t *testing.T) {
 		topic    = "data/orders-0/00000000000000000000.log"
 		metadata = "metadata/meta.properties"
 		logDir   = "metadata/" + checkpoint.MetadataDir
+		zero     = logDir + "/" + checkpoint.ZeroName
+		otherLog = "data/" + checkpoint.MetadataDir + "/00000000000000000000.log"
 		log      = logDir + "/00000000000000000000.log"
 	)
 	newest := logDir + "/" + snapshot.ID{EndOffset: 9}.String()
@@ -51,7 +53,7 @@ func TestReadMigration(t *testing.T) {
 		{"a broker that began under KRaft", files{data: added, topic: "", log: migrationLog(dualWrite)}, UnderKRaft},
 		{"under ZooKeeper", files{data: old, topic: ""}, NeverMigrated},
 		{"format has added a directory", files{data: old, topic: "", metadata: added}, NeverMigrated},
-		{"a zero checkpoint is no log", files{data: old, topic: "", logDir + "/" + checkpoint.ZeroName: "x"}, NeverMigrated},
+		{"a zero checkpoint is no log", files{data: old, topic: "", zero: "x"}, NeverMigrated},
 		{"no partitions", files{data: old}, StageUnknown},
 		{"a lost disk, or a rollback", files{data: withID, topic: ""}, LogMissing},
 		{"one disk has missed its id", files{data: old, topic: "", metadata: withID}, LogMissing},
@@ -62,11 +64,7 @@ func TestReadMigration(t *testing.T) {
 		{"finished", files{data: withID, topic: "", log: migrationLog(preMigration, dualWrite, finished)}, UnderKRaft},
 		{"finished before Kafka had directory ids", files{data: old, topic: "", log: migrationLog(finished)}, UnderKRaft},
 		{"Kafka 4 has dropped the state", files{data: withID, topic: "", newest: migrationLog()}, UnderKRaft},
-		{
-			"the log is in another directory",
-			files{data: old, topic: "", "data/" + checkpoint.MetadataDir + "/00000000000000000000.log": migrationLog(finished)},
-			UnderKRaft,
-		},
+		{"the log is in another directory", files{data: old, topic: "", otherLog: migrationLog(finished)}, UnderKRaft},
 		{"a corrupt log", files{data: old, topic: "", log: "garbage"}, StageUnknown},
 		{"a log that cannot be listed", files{data: old, topic: "", logDir: "a file"}, StageUnknown},
 	} {
@@ -84,7 +82,8 @@ func TestReadMigration(t *testing.T) {
 		isRefused := m.Refusal() != nil
 		isSilent := m.Warning() == ""
 		if m.Stage != test.want || isRefused != (test.want == NeverMigrated) || isSilent != (test.want == UnderKRaft) {
-			t.Errorf("%s: stage %d, want %d; refusal %v, warning %q", test.reason, m.Stage, test.want, m.Refusal(), m.Warning())
+			t.Errorf("%s: stage %d, want %d; refusal %v, warning %q",
+				test.reason, m.Stage, test.want, m.Refusal(), m.Warning())
 		}
 	}
 }

@@ -41,7 +41,8 @@ func (n *joiningNode) judgeRollback(view clusterView) *problem.Problem {
 		return nil
 	}
 	return &problem.Problem{
-		What:  fmt.Sprintf("a cluster that knows broker %d, which has partitions from its time under ZooKeeper", n.Config.NodeID),
+		What: fmt.Sprintf("a cluster that knows broker %d, which has partitions from its time under ZooKeeper",
+			n.Config.NodeID),
 		Where: "the leader at " + view.leader + " has no record of that broker",
 		Fix:   "if the data is not needed, empty the log directories of the broker",
 	}
