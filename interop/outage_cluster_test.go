@@ -18,25 +18,44 @@ import (
 	"kstorage/internal/storage/logdir"
 )
 
-// brokerOutage is the kstorage controller 1 and the Kafka brokers 2, 3 and 4, with the topic orders and
-// min.insync.replicas=2. Its methods take broker ids.
+// brokerOutage is the Kafka brokers 2, 3 and 4 with their controllers, the topic orders and min.insync.replicas=2. Its
+// methods take broker ids.
 type brokerOutage struct {
 	t       *testing.T
 	cluster *brokerCluster
+	quorum  string // the setting that names the controllers
 
 	loading map[int]func() // lets a broker go on that is held while it loads its logs
 	copies  map[int]string // of the log directories, which the operator has made after a warning
 }
 
-// newBrokerOutage starts only the controller, so that a test can change the brokers' settings.
-func newBrokerOutage(t *testing.T) *brokerOutage {
+// newBrokerOutage starts only the kstorage controller 1, so that a test can change the brokers' settings.
+func newBrokerOutage(t *testing.T) *brokerOutage { return newOutageUnder(t, ofKstorage) }
+
+// newOutageUnder is newBrokerOutage with a choice of the controller and its settings.
+func newOutageUnder(t *testing.T, e engine, settings ...string) *brokerOutage {
+	o := newOutageOf(t, "broker")
+	o.cluster.controllers = quorumOf(t, t.TempDir(), 1, append(settings, minISR)...)
+	byKstorage.format(t, o.cluster.controllers[0], "--standalone")
+	o.cluster.start(t, e, o.cluster.controllers...)
+	o.quorum = bootstrapServers(o.cluster.controllers...)
+	return o
+}
+
+// newCombinedOutage has three combined nodes of Kafka, and no other controller.
+func newCombinedOutage(t *testing.T) *brokerOutage {
+	o := newOutageOf(t, "broker,controller")
+	o.cluster.controllers = o.cluster.brokers
+	o.quorum = staticVoters(o.cluster.controllers...)
+	return o
+}
+
+func newOutageOf(t *testing.T, roles string) *brokerOutage {
 	dir := t.TempDir()
-	c := &brokerCluster{servers: map[int]*server{}, controllers: quorumOf(t, dir, 1, minISR)}
-	byKstorage.format(t, c.controllers[0], "--standalone")
-	c.start(t, ofKstorage, c.controllers...)
+	c := &brokerCluster{servers: map[int]*server{}}
 	var addresses []string
 	for id := 2; id <= 4; id++ {
-		b := newNode(t, dir, id, "broker", []string{"d1"}, minISR, "broker.heartbeat.interval.ms=300")
+		b := newNode(t, dir, id, roles, []string{"d1"}, minISR, "broker.heartbeat.interval.ms=300")
 		c.brokers = append(c.brokers, b)
 		addresses = append(addresses, b.brokerAddress())
 	}
@@ -44,15 +63,15 @@ func newBrokerOutage(t *testing.T) *brokerOutage {
 	return &brokerOutage{t: t, cluster: c, loading: map[int]func(){}, copies: map[int]string{}}
 }
 
-// boot starts the brokers, and writes records to each partition of an assignment.
-func (o *brokerOutage) boot(assignment string, records int) {
+// boot starts the brokers, and writes records to each partition of an assignment, which more options may follow.
+func (o *brokerOutage) boot(layout string, records int) {
 	for _, b := range o.cluster.brokers {
-		byKstorage.format(o.t, b.write(o.t, bootstrapServers(o.cluster.controllers...)))
+		byKstorage.format(o.t, b.write(o.t, o.quorum))
 	}
 	o.start(2, 3, 4)
-	o.cluster.create(o.t, "orders", "--replica-assignment "+assignment)
-	o.waitInSync(3)
-	for partition := range strings.Split(assignment, ",") {
+	o.cluster.create(o.t, "orders", "--replica-assignment "+layout)
+	o.waitAllInSync()
+	for partition := range strings.Split(strings.Fields(layout)[0], ",") {
 		o.produce(partition, records)
 	}
 }
@@ -64,7 +83,7 @@ func (o *brokerOutage) throughBrokers() string {
 }
 
 func (o *brokerOutage) throughController() string {
-	return "kstorage elect --bootstrap-controller " + o.cluster.controllers[0].controllerAddress()
+	return "kstorage elect " + strings.Join(controllerAdmin(o.cluster.controllers...), " ")
 }
 
 // start starts those of the brokers that do not run, without --auto.
@@ -176,6 +195,12 @@ func (o *brokerOutage) waitInSync(replicas int) {
 	})
 }
 
+func (o *brokerOutage) waitAllInSync() {
+	o.cluster.waitPartitions(o.t, "all replicas in sync", func(p partition) bool {
+		return p.led() && len(p.isr) == len(p.replicas)
+	})
+}
+
 // requireRecords waits until a consumer has read the records of each partition, and checks that there are no more.
 func (o *brokerOutage) requireRecords(counts ...int) {
 	o.t.Helper()
@@ -193,6 +218,6 @@ func (o *brokerOutage) requireRecords(counts ...int) {
 func (o *brokerOutage) finish(counts ...int) {
 	o.t.Helper()
 	o.start(2, 3, 4)
-	o.waitInSync(3)
+	o.waitAllInSync()
 	o.requireRecords(counts...)
 }

@@ -18,6 +18,7 @@ var scripts = map[string]string{
 	"kafka-configs.sh":             "org.apache.kafka.tools.ConfigCommand",
 	"kafka-console-consumer.sh":    "org.apache.kafka.tools.consumer.ConsoleConsumer",
 	"kafka-console-producer.sh":    "org.apache.kafka.tools.ConsoleProducer",
+	"kafka-dump-log.sh":            "org.apache.kafka.tools.DumpLogSegments",
 	"kafka-leader-election.sh":     "org.apache.kafka.tools.LeaderElectionCommand",
 	"kafka-reassign-partitions.sh": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
 	"kafka-server-start.sh":        "kafka.Kafka",
