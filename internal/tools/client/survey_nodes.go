@@ -126,6 +126,11 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 	for i, r := range reports {
 		n := s.view.Node(ids[i])
 		n.PortClosed = r.portClosed
+		isOutOfReach := n.Broker.IsYes() && !r.asBroker && !r.portClosed
+		if isOutOfReach && s.mayHaveRolledBack(n) {
+			s.unseen("this client does not reach broker %d, so it cannot see whether a rollback has returned that "+
+				"broker to ZooKeeper, where it would still serve its partitions", n.ID)
+		}
 		switch {
 		case !s.reachedBrokers:
 			if n.Unfenced.IsYes() {

@@ -215,3 +215,16 @@ func TestUpdateBeforeTheCopyFailsAtOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestUnreachableBrokerMayHaveRolledBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := migrating(t, dualWrite, 4, 5)
+		m.rolledBack = 4
+		nodes := m.network()
+		nodes["b4:1"] = func([]byte) []byte { return []byte{} } // it never responds
+		v, _ := StopQuestion{NodeID: 4}.Ask(t.Context(), m.client(nodes, "c1:1"))
+		if !strings.Contains(strings.Join(v.Warnings, "\n"), "cannot see whether a rollback") {
+			t.Errorf("%+v", v)
+		}
+	})
+}

@@ -61,8 +61,19 @@ func (s *Survey) fixFormatAgain(option string) string {
 		return fmt.Sprintf("check all controllers together, with %s, to see whether any has records",
 			problem.Named("node", missing))
 	}
-	return "if the cluster is new, " + moveAside + ", and format all with the same " + option
+	fix := moveAside + ", and format all with the same " + option
+	if !s.namesVoters() { // a static quorum, of which any copy may be missing
+		return "if the cluster is new, and only if no node has a record, " + fix + "\n" + fixNewClusterOnEmptyDisk
+	}
+	return "if the cluster is new, " + fix
 }
+
+func (s *Survey) namesVoters() bool {
+	return slices.ContainsFunc(s.Copies, func(c *storedlog.Copy) bool { return len(c.Voters) > 0 })
+}
+
+const fixNewClusterOnEmptyDisk = "if a controller has created a new cluster on an empty disk, " +
+	"see docs/disaster-recovery.md"
 
 const moveAside = "stop the controllers, move meta.properties and __cluster_metadata-0 out of their log directories"
 
@@ -84,8 +95,7 @@ func (s *Survey) noMetadata() *problem.Problem {
 	p := newProblem(s.furthest().Path+" has no metadata", "",
 		fmt.Sprintf("if the node is new, start it; if you have copied this directory as a backup, use %v instead",
 			shell.Kstorage("backup")))
-	hasVoters := slices.ContainsFunc(s.Copies, func(c *storedlog.Copy) bool { return len(c.Voters) > 0 })
-	if s.hasNoRecords() && !hasVoters {
+	if s.hasNoRecords() && !s.namesVoters() {
 		p.What += " and no initial voters"
 		p.Fix += "\nwithout controller.quorum.voters, a new cluster elects no leader if all controllers have " +
 			"--no-initial-controllers\n" +

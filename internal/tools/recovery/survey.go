@@ -63,13 +63,13 @@ func Compare(copies []*storedlog.Copy, describe Describe) *Survey {
 	for _, c := range s.Copies {
 		s.Problems = append(s.Problems, c.Problems...)
 	}
+	mismatches := slices.Concat(s.otherClusters(), s.otherInitialVoters())
 	s.Problems = slices.Concat(
-		s.Problems, s.otherClusters(), s.otherInitialVoters(), s.otherHistories(),
-		s.duplicateIDs(), s.lostRecords(), s.staleData())
+		s.Problems, mismatches, s.otherHistories(), s.duplicateIDs(), s.lostRecords(), s.staleData())
 	if describe != nil {
 		s.Problems = append(s.Problems, s.checkVoters(describe)...)
 	}
-	if c := s.furthest(); c.EndOffset == 0 && !c.Corrupt {
+	if c := s.furthest(); c.EndOffset == 0 && !c.Corrupt && len(mismatches) == 0 { // else a start would not help
 		s.Problems = append(s.Problems, s.noMetadata())
 	}
 	return s
@@ -85,8 +85,7 @@ func (s *Survey) otherClusters() []*problem.Problem {
 		case known == nil:
 			known = c
 		case c.ClusterID != known.ClusterID:
-			fix := "check each cluster separately\n" +
-				"if a controller has created a new cluster on an empty disk, see docs/disaster-recovery.md"
+			fix := "check each cluster separately\n" + fixNewClusterOnEmptyDisk
 			if s.hasNoRecords() {
 				fix = s.fixFormatAgain("--cluster-id")
 			}
