@@ -148,7 +148,7 @@ var planWarnings = []struct {
 	text string
 	when func(planCase) bool
 }{
-	{"has version 0, from before KRaft", func(c planCase) bool { return c.existing == v0 || c.existing == v0WithoutID }},
+	{"has version 0, from ZooKeeper", func(c planCase) bool { return c.existing == v0 || c.existing == v0WithoutID }},
 	{"/d1: formatted without a cluster id; the node learns the id from the quorum; --cluster-id is ignored",
 		func(c planCase) bool { return c.existing == v2WithoutID && c.given != "" && !c.identified() }},
 	{"is not a UUID of 22 characters", func(c planCase) bool {

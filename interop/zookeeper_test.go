@@ -139,9 +139,10 @@ func (c *zooKeeperCluster) beginMigration(t *testing.T) {
 	expectResult(t, onNode(t, n, "format --auto --cluster-id="+id), 1, saysNoNewCluster)
 	expectResult(t, onNode(t, n, "start --auto --dry-run"), 1, saysNoNewCluster)
 
-	format := "format --config " + n.config + " --cluster-id=ID --kafka-version 3.9 --standalone"
+	format := "format --config " + n.config + " --kafka-version 3.9 --standalone"
 	expectResult(t, refusal, 1, regexp.QuoteMeta("kstorage "+format+"\n"))
-	expectQuiet(t, kstorage(t, c.dir, nil, strings.Fields(strings.Replace(format, "=ID", "="+id, 1))...))
+	expectResult(t, kstorage(t, c.dir, nil, strings.Fields(format)...), 1, saysNoNewCluster)
+	expectQuiet(t, kstorage(t, c.dir, nil, strings.Fields(format+" --cluster-id="+id)...))
 	expectQuiet(t, onNode(t, n, "format --auto"))
 	expectQuiet(t, onNode(t, n, "info"))
 	expectResult(t, onNode(t, n, "start --dry-run"), 1, saysNoNewCluster)
@@ -161,6 +162,9 @@ func (c *zooKeeperCluster) checkQuorum(t *testing.T) {
 // checkUnfinished runs the commands that need a finished migration, or warn without one.
 func (c *zooKeeperCluster) checkUnfinished(t *testing.T) {
 	t.Helper()
+	for _, command := range []string{"kfeatures plan", "kfeatures upgrade --latest --dry-run"} {
+		expectResult(t, runThrough(t, controllerAdmin(c.controller), command), 0, saysUnfinished)
+	}
 	expectResult(t, c.ask(t, "backup --output backup.checkpoint"), 1, "migration from ZooKeeper")
 	expectResult(t, onNode(t, c.controller, "start --dry-run"), 1, saysUnfinished)
 	expectResult(t, onLog(t, c.controller, "check"), 0, saysUnfinished)
@@ -179,6 +183,8 @@ func (c *zooKeeperCluster) checkUnknownTopics(t *testing.T) {
 func (c *zooKeeperCluster) restartBrokersForMigration(t *testing.T) {
 	c.checkQuorum(t)
 	c.checkUnknownTopics(t) // the controller knows no broker
+	onNewDisk := newNode(t, t.TempDir(), 2, "broker", []string{"d1"}).write(t, bootstrapServers(c.controller))
+	expectResult(t, onNode(t, onNewDisk, "format --auto --dry-run"), 1, saysUnknownTopics)
 	c.restart(t, migrating, c.brokers[0])
 	c.waitInSync(t)
 	c.stop(t, c.brokers[1])
@@ -292,6 +298,7 @@ func (c *zooKeeperCluster) finishMigration(t *testing.T) {
 	c.checkQuorum(t)
 	expectQuiet(t, c.ask(t, "backup --output backup.checkpoint"))
 	expectResult(t, onNode(t, c.controller, "start --dry-run"), 0, "no obstacle")
+	expectResult(t, runThrough(t, controllerAdmin(c.controller), "kfeatures plan"), 0, "nothing to upgrade")
 	for _, broker := range c.brokers {
 		b := c.brokerIn(t, underKRaft, broker)
 		eventually(t, "the end of the migration in the broker's log", func() error {

@@ -170,7 +170,7 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 		unusedRelease = found.WarningIfUnused()
 		options.UnknownServer = unusedRelease != ""
 	}
-	plan, err := s.newPlan(options)
+	plan, err := s.newPlan(conf, options)
 	if err != nil {
 		return err
 	}
@@ -226,8 +226,11 @@ func (o *formatOptions) configWriter(in config.Input, conf *config.Config) (save
 }
 
 // newPlan plans the format, and prints the warnings of the plan.
-func (s *session) newPlan(options format.Options) (*format.Plan, error) {
+func (s *session) newPlan(conf *config.Config, options format.Options) (*format.Plan, error) {
 	plan, err := format.New(options)
+	if p := s.checkIDOfBrokers(conf, options, plan, err); p != nil {
+		return nil, p
+	}
 	if unusable, ok := errors.AsType[*format.UnusableError](err); ok && !s.JSON {
 		// Kafka's tool reports this one failure on stdout.
 		return nil, errors.Join(s.Result(nil, skippedText(unusable.Dirs)), s.explain(err))

@@ -3,10 +3,12 @@ package main
 import (
 	"cmp"
 	"errors"
+	"strings"
 
 	"kstorage/format"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
@@ -23,6 +25,26 @@ func (s *session) explainZooKeeper(problems error, options format.Options) error
 		s.Warn(migration.Warning())
 	}
 	return problems
+}
+
+// checkIDOfBrokers tells a controller that is to migrate that it needs the id of the brokers, and not a new one. It
+// returns a better error than planErr, or nil.
+func (s *session) checkIDOfBrokers(
+	conf *config.Config, options format.Options, plan *format.Plan, planErr error,
+) *problem.Problem {
+	ignoresZooKeeper := options.Server != nil && options.Server.DefaultVersion(false).ExcludesZooKeeper()
+	if options.ClusterID != nil || ignoresZooKeeper || !conf.MigratesFromZooKeeper() {
+		return nil
+	}
+	p := conf.RefuseNewCluster(options.LocalHostName)
+	refusal, isRefused := errors.AsType[*format.Refusal](planErr)
+	switch {
+	case isRefused && refusal.Rule == format.ServerNeedsClusterID:
+		return p
+	case planErr == nil && len(plan.Format) > 0:
+		s.Warn(p.What + "; " + strings.ReplaceAll(p.Fix, "\n", "; "))
+	}
+	return nil
 }
 
 func withoutFix(err error) error {

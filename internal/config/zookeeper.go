@@ -71,7 +71,8 @@ func (c *Config) RefuseNewCluster(localHostName func() string) *problem.Problem 
 	if !c.MigratesFromZooKeeper() {
 		return nil
 	}
-	format := c.Arguments.Kstorage("format", "--cluster-id=ID", "--kafka-version", "3.9")
+	// A placeholder for the id would be a valid id. Without the option, the pasted command fails.
+	format := c.Arguments.Kstorage("format", "--kafka-version", "3.9")
 	_, others := c.OtherControllers(localHostName)
 	switch {
 	case len(c.QuorumVoters) > 0:
@@ -85,8 +86,8 @@ func (c *Config) RefuseNewCluster(localHostName func() string) *problem.Problem 
 			c.NodeID),
 		Where: fmt.Sprintf("%s (%s) and %s (%s)",
 			migrationKey, c.Source(migrationKey), zooKeeperKey, c.Source(zooKeeperKey)),
-		Fix: "to begin the migration, run this controller with Kafka 3.9. First format it with the cluster.id in the " +
-			"meta.properties of the brokers: " + format.String() + "\n" +
+		Fix: "to begin the migration, run this controller with Kafka 3.9. It needs the cluster.id in the " +
+			"meta.properties of the brokers. To format it, add --cluster-id with that id to: " + format.String() + "\n" +
 			"without ZooKeeper, remove both lines: " + migrationKey + " and " + zooKeeperKey,
 	}
 }

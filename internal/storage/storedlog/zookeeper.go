@@ -176,7 +176,8 @@ func (m Migration) Warning() string {
 		return "the metadata log ends in an unfinished migration from ZooKeeper: " +
 			"run this node only with Kafka 3.9 until the migration is finalized; " + FixRollback
 	case StageUnknown:
-		return m.file + " has version 0, from before KRaft: Kafka starts with it, but kstorage start does not"
+		return m.file + " has version 0, from ZooKeeper, and the node shows no finished migration; " +
+			"if the cluster still uses ZooKeeper, migrate it with Kafka 3.9: see docs/migration.md"
 	}
 	return ""
 }

@@ -193,6 +193,9 @@ func (n *joiningNode) judgeJoin(view clusterView) *problem.Problem {
 		if p := n.judgeSkipped(view); p != nil {
 			return p
 		}
+		if view.metadata.Image.AwaitsZooKeeperMetadata() {
+			return &problem.Problem{What: fmt.Sprintf("the replicas of broker %d", id), Where: health.NotCopied()}
+		}
 		if p := n.judgeReplicas(view); p != nil {
 			return p
 		}
