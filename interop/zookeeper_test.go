@@ -163,7 +163,7 @@ func (c *zooKeeperCluster) checkQuorum(t *testing.T) {
 func (c *zooKeeperCluster) checkUnfinished(t *testing.T) {
 	t.Helper()
 	for _, command := range []string{"kfeatures plan", "kfeatures upgrade --latest --dry-run"} {
-		expectResult(t, runThrough(t, controllerAdmin(c.controller), command), 0, saysUnfinished)
+		expectResult(t, runThrough(t, controllerAdmin(c.controller), command), 0, "nothing to upgrade")
 	}
 	expectResult(t, c.ask(t, "backup --output backup.checkpoint"), 1, "migration from ZooKeeper")
 	expectResult(t, onNode(t, c.controller, "start --dry-run"), 1, saysUnfinished)
@@ -184,7 +184,7 @@ func (c *zooKeeperCluster) restartBrokersForMigration(t *testing.T) {
 	c.checkQuorum(t)
 	c.checkUnknownTopics(t) // the controller knows no broker
 	onNewDisk := newNode(t, t.TempDir(), 2, "broker", []string{"d1"}).write(t, bootstrapServers(c.controller))
-	expectResult(t, onNode(t, onNewDisk, "format --auto --dry-run"), 1, saysUnknownTopics)
+	expectResult(t, onNode(t, onNewDisk, "format --auto --dry-run"), 0, "^Would wait.*"+saysUnknownTopics)
 	c.restart(t, migrating, c.brokers[0])
 	c.waitInSync(t)
 	c.stop(t, c.brokers[1])
