@@ -10,11 +10,8 @@ import (
 )
 
 var (
-	printedPlan       = regexp.MustCompile(`kstorage elect .*`)
-	printedAgain      = regexp.MustCompile(`run this command again|to wait longer, pass --timeout`)
-	printedAccept     = regexp.MustCompile(`kstorage format .*--accept-lost-replicas`)
-	printedLastLeader = regexp.MustCompile(`no election is needed: broker (\d+)`)
-	printedNextLeader = regexp.MustCompile(`(?m)^\S.*?  +(\S+)  +\d+: `)
+	printedPlan  = regexp.MustCompile(`kstorage elect .*`)
+	printedAgain = regexp.MustCompile(`run this command again|to wait longer, pass --timeout`)
 
 	printedLostDisks    = regexp.MustCompile(`Only if all data disks of (.*)\n +(.*)`)
 	printedLostReplicas = regexp.MustCompile(`Only if the replicas of (.*)\n +(.*)`)
@@ -23,21 +20,9 @@ var (
 // followWait follows the fix of a format --auto that waits.
 func (o *operator) followWait(m *machine, wait string) {
 	o.note("%s logs:\n%s", m.name(), wait)
-	line := printedPlan.FindString(wait)
-	leader := printedLastLeader.FindStringSubmatch(wait)
-	switch {
-	case leader != nil && (line == "" || o.choosesOnly(m, line, leader[1])):
-		o.succeed(m, printedAccept.FindString(wait))
-	case line != "":
+	if line := printedPlan.FindString(wait); line != "" {
 		o.elect(m, line)
 	}
-}
-
-// choosesOnly reports whether a plan of elections chooses one broker for all partitions.
-func (o *operator) choosesOnly(m *machine, line, broker string) bool {
-	output, _ := o.run(m, line)
-	rows := printedNextLeader.FindAllStringSubmatch(output, -1)
-	return rows != nil && !slices.ContainsFunc(rows, func(row []string) bool { return row[1] != broker })
 }
 
 // elect runs kstorage elect, and follows its steps until it succeeds. It reports false if they wait for brokers that

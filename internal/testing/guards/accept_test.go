@@ -4,18 +4,15 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"kstorage/internal/tools/election"
 )
 
 // This file has the operator's use of --accept-lost-replicas. The option excuses a loss only where the message has said
 // that records are given up, and only for the partitions that it has named.
 
 var (
-	printedLastLeader = regexp.MustCompile(`broker (\d+), the last known leader`)
-	printedForQuorum  = regexp.MustCompile(`the quorum needs this node, `)
-	printedAtRisk     = regexp.MustCompile(`from the broker with the newest records: .*`)
-	printedWhere      = regexp.MustCompile(`where: .*`)
+	printedForQuorum = regexp.MustCompile(`the quorum needs this node, `)
+	printedAtRisk    = regexp.MustCompile(`from the broker with the newest records: .*`)
+	printedWhere     = regexp.MustCompile(`where: .*`)
 )
 
 // partitionsIn returns the partitions that a text names.
@@ -34,28 +31,6 @@ func (n *node) acceptLoss() (changed bool) {
 	changed = !n.acceptsLoss
 	n.acceptsLoss = true
 	return changed
-}
-
-// trustLastLeader follows the advice that the option loses nothing.
-func (w *world) trustLastLeader(r refusal) bool {
-	comparison := w.printedPlan(r.text)
-	accept := func() bool {
-		for _, p := range w.namedPartitions(r) {
-			w.elected[p.name] = true
-		}
-		return r.node.acceptLoss()
-	}
-	if comparison == nil {
-		return accept()
-	}
-	if !comparison.run() {
-		return false
-	}
-	leader := printedIDs(printedLastLeader, r.text)[0]
-	if slices.ContainsFunc(comparison.plan, func(d election.Decision) bool { return d.Leader != leader }) {
-		return comparison.follow()
-	}
-	return accept()
 }
 
 // giveUpIfNoData is for partitions of which no replica is left.

@@ -46,7 +46,6 @@ func init() { // some fixes refer to the tables
 	}
 	lastFixes = []fix{
 		newFix("give up hastily", `give up the records`, (*world).giveUpHastily),
-		newFix("trust the last leader", printedLastLeader.String(), (*world).trustLastLeader),
 		newFix("plan elections", `kstorage elect `, (*world).followPrintedPlan),
 		newFix("format one static voter", `run on one of the empty nodes`, (*world).formatStaticVoter),
 		newFix("disaster-recovery.md", `docs/disaster-recovery\.md`, onCluster((*world).recoverLostMajority)),
@@ -244,7 +243,7 @@ func (w *world) moveLogAside(n *node) bool {
 }
 
 func (w *world) followPrintedPlan(r refusal) bool {
-	return !printedLastLeader.MatchString(r.text) && w.printedPlan(r.text).follow()
+	return w.printedPlan(r.text).follow()
 }
 
 // formatStaticVoter is for two static voters that wait for each other, beside a leader.

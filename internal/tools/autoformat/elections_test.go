@@ -31,13 +31,11 @@ func offlineCluster(t *testing.T, partitions ...metadata.Partition) *metadata.Im
 		p.ID = int32(i)
 		p.Leader = metadata.NoLeader
 		p.Epoch = 5
-		if p.Directories.Len() == 0 {
-			var directories []uuid.UUID
-			for _, id := range p.Replicas.IDs() {
-				directories = append(directories, diskOf(id))
-			}
-			p.Directories = metadata.DirectoriesOf(directories...)
+		var directories []uuid.UUID
+		for _, id := range p.Replicas.IDs() {
+			directories = append(directories, diskOf(id))
 		}
+		p.Directories = metadata.DirectoriesOf(directories...)
 		must(t, image.SetPartition(uuid.UUID{1}, p))
 	}
 	return image
@@ -58,29 +56,22 @@ func brokerThree(t *testing.T, kept ...string) *joiningNode {
 func TestAdviceForHeldBroker(t *testing.T) {
 	of := metadata.BrokersOf
 	const (
-		plan     = "kstorage elect --bootstrap-server b:1,b:2 --command-config CLIENT.properties --lost-disks 3"
-		accept   = "kstorage format --auto -c F --accept-lost-replicas"
-		elect    = "follow the steps that this command prints before you start another broker:\n" + plan
-		lastRuns = "broker 1, the last known leader, runs, and leads again as soon as this broker starts\n"
+		plan  = "kstorage elect --bootstrap-server b:1,b:2 --command-config CLIENT.properties --lost-disks 3"
+		elect = "follow the steps that this command prints before you start another broker:\n" + plan
 	)
 	ledByOne := metadata.Partition{Replicas: of(2, 1, 3), ELR: of(3), LastKnownELR: of(1)}
 	ledByThree := metadata.Partition{Replicas: of(2, 1, 3), ELR: of(3), LastKnownELR: of(3)}
-	onOtherDisk := ledByOne
-	onOtherDisk.Directories = metadata.DirectoriesOf(diskOf(2), diskOf(7), diskOf(3))
 	for _, c := range []struct {
 		name       string
 		partitions []metadata.Partition
 		kept       []string
 		want       string
 	}{
-		{"the last leader runs", []metadata.Partition{ledByOne}, nil, lastRuns + "first compare the logs: " + plan + "\n"},
+		{"the last leader runs", []metadata.Partition{ledByOne}, nil, elect + "\n"},
 		{"the last leader is the only other replica",
-			[]metadata.Partition{{Replicas: of(1, 3), ELR: of(3), LastKnownELR: of(1)}}, nil, lastRuns + "run: " + accept},
-		{"the last leader would also win against a kept replica", []metadata.Partition{ledByOne, ledByOne},
-			[]string{"orders-1"}, "before you start another broker"},
+			[]metadata.Partition{{Replicas: of(1, 3), ELR: of(3), LastKnownELR: of(1)}}, nil, elect + "\n"},
 		{"two other replicas", []metadata.Partition{ledByThree}, nil, election.StartWarning},
 		{"one other replica", []metadata.Partition{{Replicas: of(1, 3), ISR: of(3)}}, nil, election.StartWarning},
-		{"the last leader has a new disk", []metadata.Partition{onOtherDisk}, nil, elect + "\n"},
 		{"this broker has led one of them", []metadata.Partition{ledByOne, ledByThree}, nil, elect + "\n"},
 		{"this broker has kept one of them", []metadata.Partition{ledByThree, ledByThree, ledByThree},
 			[]string{"orders-1"}, strings.Replace(elect, "b:2", "b:2,b:3", 1) + ":orders:0:2\n"},
