@@ -174,23 +174,34 @@ func (o *brokerOutage) copyBestLogs() {
 	o.cluster.start(o.t, ofKstorage, o.cluster.controllers...)
 	o.finish(100, 100, 100)
 	o.produce(1, 1)
+	if output, err := o.recipe(blocks[1], 1, 2, 3).CombinedOutput(); err == nil {
+		o.t.Errorf("a second run replaces the log of a running broker: %s", output)
+	}
 	o.requireRecords(100, 101, 100)
+	if kept := len(o.batchesIn(segmentOf(o.broker(2).dir()+"/orders-1.old", 1))); kept != 70 {
+		o.t.Errorf("the old directory has %d records", kept)
+	}
 }
 
-// runRecipe runs commands of the page on a broker. It replaces only the names, and scp by a local copy.
-func (o *brokerOutage) runRecipe(commands string, partition, id, best int) string {
+// recipe returns commands of the page for a broker. It replaces only the names, and scp by a local copy.
+func (o *brokerOutage) recipe(commands string, partition, id, best int) *exec.Cmd {
 	bin := o.t.TempDir()
 	if err := kafkajars.WriteScripts(bin, filepath.Dir(lab.kafka.jars), lab.logConfig); err != nil {
 		o.t.Fatal(err)
 	}
-	cmd := exec.Command("sh", "-ec", strings.NewReplacer(
+	cmd := exec.Command("sh", "-c", strings.NewReplacer(
 		"scp", "cp",
-		"kafka1:/var/lib/kafka", o.broker(best).dirs[0],
-		"/var/lib/kafka", o.broker(id).dirs[0],
-		"/var/backups", o.t.TempDir(),
+		"kafka1:/var/lib/kafka", o.broker(best).dir(),
+		"/var/lib/kafka", o.broker(id).dir(),
+		"data/", "d1/",
 		"orders-0", fmt.Sprint("orders-", partition),
 	).Replace(commands))
 	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
+	return cmd
+}
+
+func (o *brokerOutage) runRecipe(commands string, partition, id, best int) string {
+	cmd := o.recipe(commands, partition, id, best)
 	output, err := cmd.CombinedOutput()
 	if err != nil {
 		o.t.Fatalf("%v: %v: %s", cmd, err, output)
