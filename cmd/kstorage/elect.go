@@ -98,7 +98,7 @@ func (s *session) elect(ctx context.Context, o *electOptions) error {
 	elections := cluster.Elections()
 	result, err := s.runElections(ctx, elections, lost, code)
 	if err != nil {
-		if elections.HasNodeDown() {
+		if elections.MayStartBroker() && !slices.Contains(result.Risks, election.StartWarning) {
 			s.Warn(election.StartWarning)
 		}
 		return err
@@ -136,7 +136,7 @@ func (s *session) runElections(
 	result, err := election.Run(ctx, cluster, lost, code, func(elected, planned int) {
 		s.Note(fmt.Sprintf("Electing leaders: %d of %s done.", elected, problem.Counted(planned, "partition")))
 	})
-	s.WarnAll(result.Warnings)
+	s.WarnAll(slices.Concat(result.Warnings, result.Risks))
 	switch {
 	case err == nil:
 	case ctx.Err() != nil:

@@ -138,19 +138,10 @@ func reasonOf(d election.Decision) string {
 	case election.RepairDisk:
 		return "a disk has failed on " + brokers
 	case election.ReadLogs:
-		return "the log is unknown on " + problem.Named("broker", unreadBrokers(d))
+		unread := slices.Sorted(slices.Values(d.BrokersIn(election.Unknown)))
+		return "the log is unknown on " + problem.Named("broker", unread)
 	case election.StartEmpty:
 		return "all replicas are lost"
 	}
 	return ""
-}
-
-func unreadBrokers(d election.Decision) (ids []int32) {
-	for _, r := range d.Replicas {
-		if r.State == election.Unknown {
-			ids = append(ids, r.Broker)
-		}
-	}
-	slices.Sort(ids)
-	return ids
 }

@@ -100,7 +100,7 @@ type interruptingCluster struct {
 type partitionsByKey = map[election.Key]election.Partition
 
 func (c interruptingCluster) Survey(context.Context, election.Lost) (*election.Outage, error) {
-	return &election.Outage{Partitions: c.partitions}, nil
+	return &election.Outage{Partitions: c.partitions, Down: []int32{2}}, nil
 }
 
 func (c interruptingCluster) Look(_ context.Context, keys []election.Key) (partitionsByKey, error) {
@@ -143,6 +143,7 @@ func TestInterruptedElection(t *testing.T) {
 	_, err := s.runElections(t.Context(), c, election.Lost{}, election.NewPlan(c.partitions, election.Lost{}).Code(""))
 	s.Fail(err)
 	want := `Electing leaders: 1000 of 1500 partitions done.
+WARNING: ` + election.StartWarning + `
 kstorage: interrupted: this run has elected broker 1 for 1000 partitions
   fix:   run this command again; it finds out what is left to do
 `

@@ -99,7 +99,7 @@ func (r *planRun) confirmDuringStartOf(n *node) {
 	if len(steps) > 0 {
 		r.count("plan: a lost broker is starting")
 		r.plan = result.Plan
-		r.warnings = result.Warnings
+		r.warnings = result.Risks
 		r.takeAll(steps)
 	}
 }

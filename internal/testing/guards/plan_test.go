@@ -46,7 +46,7 @@ func (r *planRun) run() bool {
 	}
 	r.plan = result.Plan
 	r.steps = steps
-	r.warnings = result.Warnings
+	r.warnings = result.Risks
 	for _, d := range r.plan {
 		r.logf("with --lost-disks %q, the plan for %s-%d is: %s %d %v", r.lost, d.Topic, d.Partition, d.Action, d.Leader,
 			d.Brokers)

@@ -20,11 +20,12 @@ type Elections struct {
 	surveyed *health.View  // the last survey
 	target   Node          // has responded to the last look, so a change needs no search for a node
 
-	hasNodeDown bool
+	mayStartBroker bool
 }
 
-// HasNodeDown reports whether the last Survey has found a node down, or no leader. It may have failed.
-func (e *Elections) HasNodeDown() bool { return e.hasNodeDown }
+// MayStartBroker reports whether the last Survey has found no leader, or a node that is down or starting. That Survey
+// may have failed.
+func (e *Elections) MayStartBroker() bool { return e.mayStartBroker }
 
 // Elections returns the part that gives offline partitions a leader.
 func (c *Cluster) Elections() *Elections {
@@ -55,7 +56,7 @@ func (e *Elections) Survey(ctx context.Context, lost election.Lost) (*election.O
 		return unsettled(v, lost)
 	}
 	v, leaderless, err := survey.Run(ctx, e.cluster)
-	e.hasNodeDown = leaderless || (v != nil && mayStartBroker(v))
+	e.mayStartBroker = leaderless || (v != nil && mayStartBroker(v))
 	if err != nil {
 		return nil, err
 	}

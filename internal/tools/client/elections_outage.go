@@ -79,6 +79,9 @@ func brokersWithReplicas(partitions iter.Seq[*health.Partition]) []int32 {
 	return slices.Sorted(maps.Keys(brokers))
 }
 
-// mayStartBroker reports whether a view without partitions has a node that the operator may start. While ZooKeeper has
-// the partitions, the quorum does not elect their leaders.
-func mayStartBroker(v *health.View) bool { return v.HasNodeDown() && v.Migration != health.BeforeCopy }
+// mayStartBroker reports whether a view without partitions has a node that is down or starting. While ZooKeeper has the
+// partitions, the quorum does not elect their leaders.
+func mayStartBroker(v *health.View) bool {
+	hasFenced := slices.ContainsFunc(slices.Collect(maps.Values(v.Nodes)), (*health.Node).IsFenced)
+	return (hasFenced || v.HasNodeDown()) && v.Migration != health.BeforeCopy
+}

@@ -69,12 +69,12 @@ func decide(p Partition, lost Lost) Decision {
 		d.Replicas = append(d.Replicas, statusOf(r, isLost))
 	}
 	bad := brokersOf(d.badWinners(d.awaited()))
-	starting := d.brokersIn(Starting)
+	starting := d.BrokersIn(Starting)
 	best, winner, byOrder := p.contest()
 	switch {
 	case len(common(bad, starting)) > 0:
 		return d.needs(CheckDisks, common(bad, starting))
-	case len(d.brokersIn(Unknown)) > 0:
+	case len(d.BrokersIn(Unknown)) > 0:
 		return d.needs(ReadLogs, nil)
 	case winner != best && !byOrder: // the controller may elect that replica by itself at any moment
 		return d.needs(StopBroker, []int32{winner.Broker})
@@ -82,18 +82,18 @@ func decide(p Partition, lost Lost) Decision {
 		return d.needs(StopFirst, bad)
 	case len(starting) > 0:
 		return d.needs(Wait, starting)
-	case len(d.brokersIn(Down)) > 0:
-		return d.needs(StartBroker, d.brokersIn(Down))
-	case len(d.brokersIn(Failed)) > 0:
-		return d.needs(RepairDisk, d.brokersIn(Failed))
-	case len(d.brokersIn(Running)) == 0:
+	case len(d.BrokersIn(Down)) > 0:
+		return d.needs(StartBroker, d.BrokersIn(Down))
+	case len(d.BrokersIn(Failed)) > 0:
+		return d.needs(RepairDisk, d.BrokersIn(Failed))
+	case len(d.BrokersIn(Running)) == 0:
 		return d.needs(StartEmpty, nil)
 	case best.InOfflineDirectory:
 		at := slices.Index(d.assignment(), best.Broker)
 		d.Replicas[at] = ReplicaStatus{Broker: best.Broker, State: Unknown, Reason: offlineDirectory}
 		return d.needs(ReadLogs, nil)
 	case p.FixedOrder && winner != best:
-		running := d.brokersIn(Running)
+		running := d.BrokersIn(Running)
 		return d.needs(StopEarlier, sorted(running[:slices.Index(running, best.Broker)]))
 	case p.FixedOrder, !byOrder, p.Replicas[0] == best:
 		d.Action = Elect
@@ -124,7 +124,7 @@ func (d Decision) assignment() []int32 { return brokersOf(d.seen.Replicas) }
 func (d Decision) bestFirst() []int32 {
 	others := slices.DeleteFunc(d.seen.running(), func(r Replica) bool { return r.Broker == d.Leader })
 	slices.SortStableFunc(others, func(a, b Replica) int { return compareReplicas(b, a) })
-	return slices.Concat([]int32{d.Leader}, brokersOf(others), d.brokersIn(DeclaredLost))
+	return slices.Concat([]int32{d.Leader}, brokersOf(others), d.BrokersIn(DeclaredLost))
 }
 
 // hasBestLog reports whether the log of a broker was read, and no other one is better.
@@ -135,10 +135,10 @@ func (d Decision) hasBestLog(broker int32) bool {
 }
 
 func (d Decision) bestBrokers() []int32 {
-	return slices.DeleteFunc(d.brokersIn(Running), func(broker int32) bool { return !d.hasBestLog(broker) })
+	return slices.DeleteFunc(d.BrokersIn(Running), func(broker int32) bool { return !d.hasBestLog(broker) })
 }
 
-func (d Decision) logsDiffer() bool { return len(d.bestBrokers()) < len(d.brokersIn(Running)) }
+func (d Decision) logsDiffer() bool { return len(d.bestBrokers()) < len(d.BrokersIn(Running)) }
 
 func statusOf(r Replica, isLost bool) ReplicaStatus {
 	log, known := r.Log.Get()
@@ -159,7 +159,8 @@ func statusOf(r Replica, isLost bool) ReplicaStatus {
 
 func (d Decision) elects() bool { return d.Action == Elect || d.Action == Reorder }
 
-func (d Decision) brokersIn(state ReplicaState) (ids []int32) {
+// BrokersIn returns the brokers whose replicas are in a state, in the order of the assignment.
+func (d Decision) BrokersIn(state ReplicaState) (ids []int32) {
 	for _, r := range d.Replicas {
 		if r.State == state {
 			ids = append(ids, r.Broker)

@@ -58,7 +58,7 @@ func (p Plan) ForFiles() Plan {
 func (p Plan) heldBrokers() map[int32]bool {
 	held := map[int32]bool{}
 	for _, d := range p {
-		for _, broker := range d.brokersIn(DeclaredLost) {
+		for _, broker := range d.BrokersIn(DeclaredLost) {
 			isTrusted := d.seen.ISR.Contains(broker) || d.seen.LastKnownELR.Contains(broker) ||
 				d.seen.ELR == metadata.BrokersOf(broker)
 			if isTrusted && len(d.Replicas) > 1 {
@@ -144,6 +144,6 @@ func (p Plan) write(path string, replicasOf func(Decision) []int32) error {
 // reordered returns an assignment that begins with the best log. It leaves out the lost replicas, because
 // kafka-reassign-partitions refuses a broker that is fenced.
 func (d Decision) reordered() []int32 {
-	others := slices.DeleteFunc(d.brokersIn(Running), func(id int32) bool { return id == d.Leader })
+	others := slices.DeleteFunc(d.BrokersIn(Running), func(id int32) bool { return id == d.Leader })
 	return append([]int32{d.Leader}, others...)
 }

@@ -41,7 +41,7 @@ func (d Decision) badWinners(started []int32) []Replica {
 		isWorse := !r.Log.IsUnknown() && !d.hasBestLog(r.Broker)
 		mayBeEmpty := slices.Contains(d.declared, r.Broker) && !r.hasRecords()
 		mayLose := func(other Replica) bool {
-			isLost := slices.Contains(d.brokersIn(DeclaredLost), other.Broker)
+			isLost := slices.Contains(d.BrokersIn(DeclaredLost), other.Broker)
 			return other.Broker != r.Broker && !isLost && !d.includes(r, other)
 		}
 		return !(isWorse || mayBeEmpty) || !slices.ContainsFunc(d.seen.Replicas, mayLose)
@@ -75,7 +75,7 @@ func (d Decision) diverged() (brokers []int32) {
 }
 
 // awaited returns the brokers that the operator must start or repair before the logs can be compared.
-func (d Decision) awaited() []int32 { return slices.Concat(d.brokersIn(Down), d.brokersIn(Failed)) }
+func (d Decision) awaited() []int32 { return slices.Concat(d.BrokersIn(Down), d.BrokersIn(Failed)) }
 
 // harmedBy returns the decisions in which the start of these brokers may let one of them win with a bad log.
 func (p Plan) harmedBy(started ...int32) Plan {
@@ -110,7 +110,7 @@ func (d Decision) prematureStarts() []int32 {
 // behindLastLeader returns the brokers that an unclean election would choose if they started before the last leader.
 func (d Decision) behindLastLeader() []int32 {
 	last := common(d.seen.lastLeaders(), d.Brokers)
-	if len(last) == 0 || len(d.brokersIn(Running)) > 0 {
+	if len(last) == 0 || len(d.BrokersIn(Running)) > 0 {
 		return nil
 	}
 	return without(d.Brokers, last)

@@ -66,7 +66,7 @@ func (e *enumeration) adviceFor(o outage) *advice {
 	a := &advice{lost: o.lost, onlyController: o.onlyController}
 	e.advice[o] = a
 	result, err := e.run(&o, o.lost, "")
-	a.warnsOfStart = slices.Contains(result.Warnings, StartWarning)
+	a.warnsOfStart = slices.Contains(result.Risks, StartWarning)
 	down := o.states.brokersThat(phase.isDown)
 	switch {
 	case errors.Is(err, errNoQuorum): // the script tests check that the command then warns
@@ -87,7 +87,7 @@ func (e *enumeration) adviceFor(o outage) *advice {
 			a.lostIfEmpty = printed(printedLost, last.Command)
 		}
 		e.checkGivenUp(o, steps)
-		e.checkUncleanWarning(o, result.Warnings)
+		e.checkUncleanWarning(o, result.Risks)
 	}
 	return a
 }

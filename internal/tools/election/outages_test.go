@@ -21,7 +21,9 @@ import (
 //   - A numbered step gives up only a replica that was read to be no better, or that the operator has declared lost.
 //   - If a topic allows unclean elections, a warning says so, and no broker starts before the last leader.
 //   - Without diverged logs or a false list, no partition keeps fewer records than in the worst order of plain starts.
-//     No warning excuses that.
+//     No warning excuses that. In two cases, the step that prevents a likely loss can cause an unlikely one:
+//     it stops a starting broker whose empty replica of another partition could win (losesEligibility), or it turns off
+//     unclean elections that were allowed only after a replica outside the ELR had started (isElectionDue).
 
 var (
 	seed    = flag.Uint64("seed", 1, "the seed of TestOutagesOfTwoPartitions")
@@ -237,8 +239,13 @@ func (e *enumeration) play(o outage) {
 		for _, winner := range s.plainWinners() {
 			worst &= o.logs[i].keptBy(winner)
 		}
-		if worst&^kept[i] != 0 && !s.isElectionDue() && !e.losesEligibility(o, i) {
-			e.fault("the steps keep fewer records than any plain starts", o, topics[i], e.adviceFor(o.withReadLogs()).text)
+		if worst&^kept[i] == 0 {
+			continue
+		}
+		first := e.adviceFor(o.withReadLogs())
+		intervenes := !first.startsBroker
+		if !(s.isElectionDue() && intervenes) && !e.losesEligibility(o, i, first) {
+			e.fault("the steps keep fewer records than any plain starts", o, topics[i], first.text)
 		}
 	}
 }
@@ -270,12 +277,13 @@ func (e *enumeration) isComparable(o outage) bool {
 	return true
 }
 
-// losesEligibility reports whether a member of a partition's ELR is starting, although it has lost its replica of the
-// other partition. The steps stop it, or its empty replica could win. That stop is never clean, so it leaves this ELR.
-func (e *enumeration) losesEligibility(o outage, i int) bool {
+// losesEligibility reports whether a step stops a member of a partition's ELR while it loads its logs, because it has
+// lost its replica of the other partition. Such a stop is never clean.
+func (e *enumeration) losesEligibility(o outage, i int, a *advice) bool {
 	lost := e.parse(o.lost)
 	return slices.ContainsFunc(o.states[i].ELR.IDs(), func(broker int32) bool {
-		return o.states.phaseOf(broker) == registered && !lost.has(broker, topics[i], 0) && lost.has(broker, topics[1-i], 0)
+		isStopped := o.states.phaseOf(broker) == registered && a.ends[0].phaseOf(broker) == crashed
+		return isStopped && lost.has(broker, topics[1-i], 0)
 	})
 }
 

@@ -36,7 +36,8 @@ func (p Plan) IsUrgent() bool { return slices.ContainsFunc(p, Decision.isUrgent)
 
 // DifferingFirst returns the decisions, beginning with those in which the choice of the leader matters.
 func (p Plan) DifferingFirst() Plan {
-	return slices.Concat(p.where(Decision.logsDiffer), p.where(func(d Decision) bool { return !d.logsDiffer() }))
+	equal := p.where(func(d Decision) bool { return !d.logsDiffer() })
+	return slices.Concat(p.where(Decision.logsDiffer), equal)
 }
 
 // Brokers returns the brokers that the decisions name, in order.
@@ -61,7 +62,7 @@ func (p Plan) Survivors() []int32 {
 
 // LostBrokers returns the brokers with a replica that is declared lost, in order.
 func (p Plan) LostBrokers() []int32 {
-	return p.collect(func(d Decision) []int32 { return d.brokersIn(DeclaredLost) })
+	return p.collect(func(d Decision) []int32 { return d.BrokersIn(DeclaredLost) })
 }
 
 func (p Plan) brokersWhere(holds func(Replica) bool) []int32 {
@@ -74,6 +75,5 @@ func (p Plan) collect(of func(Decision) []int32) (ids []int32) {
 	for _, d := range p {
 		ids = append(ids, of(d)...)
 	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
+	return sorted(ids)
 }

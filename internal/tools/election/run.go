@@ -53,11 +53,12 @@ type Result struct {
 	Elected Plan // the decisions that were carried out
 	// Reordered counts the partitions that may have another preferred leader than before the run.
 	Reordered int
-	Outage    *Outage // what is left; nil after an error
-	Plan      Plan    // for what is left
-	Lost      Lost    // for the next run
-	Outdated  bool    // the code is not that of Plan, so nothing was changed
-	Warnings  []string
+	Outage    *Outage  // what is left; nil after an error
+	Plan      Plan     // for what is left
+	Lost      Lost     // for the next run
+	Outdated  bool     // the code is not that of Plan, so nothing was changed
+	Warnings  []string // about the requests of this run
+	Risks     []string // Plan.Warnings of the last survey that has succeeded
 }
 
 // Done reports whether each partition with a surviving replica has a leader.
@@ -94,7 +95,7 @@ func Run(
 		r.Outdated = true
 		return r.Result, nil
 	}
-	r.Result = Result{Lost: lost.narrowed(r.Plan, ready.Leaders())}
+	r.Result = Result{Lost: lost.narrowed(r.Plan, ready.Leaders()), Risks: r.Risks}
 	planned := len(ready)
 	for batch := range slices.Chunk(ready, batchSize) {
 		ready = ready[len(batch):]
@@ -122,6 +123,6 @@ func (r *run) survey(ctx context.Context) error {
 	}
 	r.Outage = outage
 	r.Plan = NewPlan(outage.Partitions, r.Lost)
-	r.Warnings = append(r.Warnings, r.Plan.Warnings(outage, r.Lost)...)
+	r.Risks = r.Plan.Warnings(outage, r.Lost)
 	return nil
 }

@@ -94,9 +94,10 @@ func (p Plan) waitSteps(in Invocation) []Step {
 	if len(p) == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("Wait until %s %s in service, and run this command again. "+
+	brokersAre := problem.Named("broker", p.Brokers()) + problem.ForCount(p.Brokers(), " is", " are")
+	text := fmt.Sprintf("Wait until %s in service, and run this command again. "+
 		"A broker that is starting may have the longest log of %s. If it stays fenced, check its log, or stop it.",
-		problem.Named("broker", p.Brokers()), problem.ForCount(p.Brokers(), "is", "are"), p.counted())
+		brokersAre, p.counted())
 	return []Step{{Text: text, Command: in.command(in.Lost)}}
 }
 

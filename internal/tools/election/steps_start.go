@@ -16,7 +16,7 @@ func (p Plan) orderStarts(hasOtherSteps bool) (started, delayed []int32) {
 	if !hasOtherSteps && len(without(wanted, delayed)) == 0 {
 		// One start may free the others. It must end an outage, or the next plan would stop that broker again.
 		if i := slices.IndexFunc(wanted, func(broker int32) bool { return len(p.harmedBy(broker)) > 0 }); i >= 0 {
-			return wanted[i : i+1], without(delayed, wanted[i:i+1])
+			wanted = wanted[i : i+1]
 		}
 		return wanted, without(delayed, wanted)
 	}
@@ -86,7 +86,7 @@ func (p Plan) startSteps(in Invocation, warning string) []Step {
 
 // lostDiskSteps leaves out a broker with a list of lost partitions, which is known to have others.
 func (p Plan) lostDiskSteps(in Invocation, started []int32) []Step {
-	down := p.collect(func(d Decision) []int32 { return d.brokersIn(Down) })
+	down := p.collect(func(d Decision) []int32 { return d.BrokersIn(Down) })
 	mayBeLost := slices.DeleteFunc(down, in.Lost.namesPartitionsOf)
 	if first := common(mayBeLost, started); len(first) > 0 { // the others must wait for these, even with whole disks
 		mayBeLost = first

@@ -57,7 +57,7 @@ func (p Plan) stopping(in Invocation, why string) []Step {
 		if len(without(d.bestBrokers(), stopped)) == 0 {
 			return d.Brokers
 		}
-		return common(d.brokersIn(Running), stopped)
+		return common(d.BrokersIn(Running), stopped)
 	})
 	text := "Stop " + problem.Named("broker", stopped) + why +
 		" Then run this instead of the other steps. Start each stopped broker again after the election."

@@ -64,7 +64,7 @@ func (p Plan) turnOffSteps(o *Outage, started []int32) []Step {
 
 // passesLastLeader reports whether another replica than the last leader can run, and has a rival that is not lost.
 func (d Decision) passesLastLeader(started []int32) bool {
-	up := slices.Concat(d.brokersIn(Running), d.brokersIn(Unknown), d.brokersIn(Starting), common(started, d.assignment()))
+	up := slices.Concat(d.BrokersIn(Running), d.BrokersIn(Unknown), d.BrokersIn(Starting), common(started, d.assignment()))
 	contestants := sorted(slices.Concat(up, d.awaited()))
 	return len(contestants) > 1 && len(without(up, d.seen.lastLeaders())) > 0
 }

@@ -14,7 +14,7 @@ func (p Plan) Warnings(o *Outage, lost Lost) (warnings []string) {
 		warnings = append(warnings, finding+", so more partitions may go offline: run this command again in a few "+
 			"seconds, and stop that broker if it stays so")
 	}
-	awaitsRepair := slices.ContainsFunc(p, func(d Decision) bool { return len(d.brokersIn(Failed)) > 0 })
+	awaitsRepair := slices.ContainsFunc(p, func(d Decision) bool { return len(d.BrokersIn(Failed)) > 0 })
 	if len(o.Starting) > 0 || len(without(o.Down, lost.brokers)) > 0 || awaitsRepair {
 		warnings = append(warnings, StartWarning)
 	}
