@@ -306,7 +306,7 @@ func TestHangingReadOfSegment(t *testing.T) {
 	})
 }
 
-// followersOfHangingLeader returns the two voters that were not the first leader, and lets only that leader's segments hang.
+// followersOfHangingLeader lets only the segments of the first leader hang, and returns the other two voters.
 func (q *slowReadQuorum) followersOfHangingLeader() (a, b *slowReadVoter) {
 	q.disk.onlyIn.Store(&q.leader.dir)
 	q.disk.ofSegments.Store(true)

@@ -151,7 +151,8 @@ func TestUncleanTopics(t *testing.T) {
 		{"the setting is unknown", Unclean{Allowed: evidence.Unknown("denied")}, []Partition{lastLed("a", 2)},
 			`^Start broker 2 `, `^cannot read whether \S+ is on for a: denied$`},
 		{"the last leaders differ", own, []Partition{lastLed("a", 2), lastLed("b", 1)},
-			`^Turn off unclean elections for a, b .* for each topic that this command still names\.\n` + line + `--topic a$`, ` is on for a, b,`},
+			`^Turn off unclean elections for a, b .* for each topic that this command still names\.\n` + line + `--topic a$`,
+			` is on for a, b,`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			outage := &Outage{Unclean: map[string]Unclean{}, Admin: shell.Target{"--bootstrap-controller", "c:1"}}

@@ -28,8 +28,8 @@ func DescribeTopicsCommand() shell.Command {
 
 // NotCopied returns why the brokers and the partitions are unknown at the stage BeforeCopy, with the way out.
 func NotCopied() string {
-	return fmt.Sprintf("the controllers have not copied the brokers and partitions from ZooKeeper yet (until then, use %v)",
-		DescribeTopicsCommand())
+	return fmt.Sprintf("the controllers have not copied the brokers and partitions from ZooKeeper yet "+
+		"(until then, use %v)", DescribeTopicsCommand())
 }
 
 // isOnlyController reports whether a node is known to have no partitions although they are not copied yet. A broker
