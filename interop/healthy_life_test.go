@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"kstorage/interop/sweep"
 )
 
 // TestHealthyLife takes three combined nodes through the life of a cluster in which nothing goes wrong. Operators learn
@@ -23,6 +25,9 @@ func TestHealthyLife(t *testing.T) {
 		"kstorage at 4.4-KIP1262": {engine: ofKstorage, level: "4.4-KIP1262"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if l.isKafka() {
+				sweep.Only(t)
+			}
 			t.Parallel()
 			l.t = t
 			l.bootstrap()

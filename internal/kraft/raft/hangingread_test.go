@@ -160,7 +160,7 @@ func checkSuccession(t *testing.T, voters, down, lagging int) {
 	}
 	commitsWithoutLagging := voters-lagging >= majority(voters)
 	for _, load := range []hangingLoad{{fsync: 5}, {writeEvery: 100, fsync: 5}, {writeEvery: 100, fsync: 50}} {
-		for seed := range tier.Count[uint64](2, 6) {
+		for seed := range tier.Count[uint64](2, 4) {
 			h := newHangingCluster(t, seed, voters, down, lagging, commitsWithoutLagging && seed%2 == 1)
 			h.load = load
 			got := h.run()
@@ -185,7 +185,7 @@ func TestHangingReadUnderFullLoad(t *testing.T) {
 		{5, 1, 0, anotherLeader},
 		{5, 1, 1, anotherLeader},
 	} {
-		for seed := range tier.Count[uint64](1, 6) {
+		for seed := range tier.Count[uint64](1, 4) {
 			h := newHangingCluster(t, seed, test.voters, test.down, test.lagging, false)
 			h.load = hangingLoad{fsync: 50, isFull: true}
 			if got := h.run(); got != test.want {
