@@ -32,6 +32,16 @@ jobs:
             run: go test -tags "$TAGS" -timeout 1h ./cmd/kstorage -run '^TestAutoSurvivesKills$' -auto-rounds=200
           - name: fuzz
             run: make fuzz FUZZTIME=2m
+          - name: processes with the race detector
+            run: |
+              scripts='TestScript/(status|backup|downgrade|start_(auto$|log|metrics|request_log|three))'
+              go test -race -p 3 -parallel 4 -tags urfave_cli_no_docs \
+                -run "TestTwo|TestOtherRun|TestChaos/3|TestBackup|TestBlocked|$scripts" \
+                ./format ./internal/testing/chaos ./cmd/...
+          - name: arm64
+            run: |
+              sudo apt-get update && sudo apt-get install -y qemu-user-static
+              make arm64
           - name: chaos
             run: make chaos
           - name: e2e

@@ -10,7 +10,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 75 # two slow cores need up to 50
     container: # The runner's user is not root. The tests of the examples need root, and must create namespaces.
       image: buildpack-deps:bookworm
       options: --init --privileged
