@@ -27,7 +27,8 @@ func refuseOwnListeners(t *testing.T, addresses []string) {
 		for _, command := range []string{"kstorage status --partitions", "kstorage status --can-stop 3", "kstorage elect"} {
 			r := paste(t, command+" --bootstrap-server "+address)
 			r.require(t, 1, "lacks the listener of "+address+": pass the address of a listener that all brokers have")
-			if output := r.stdout + r.stderr; strings.Contains(output, "fenced") || strings.Contains(output, "Stop") {
+			output := strings.ReplaceAll(r.stdout+r.stderr, "does not list fenced brokers", "") // true of Kafka 3.9
+			if strings.Contains(output, "fenced") || strings.Contains(output, "Stop") {
 				t.Error(r)
 			}
 		}
