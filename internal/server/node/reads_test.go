@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -19,11 +20,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"kstorage/format"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
@@ -196,8 +200,8 @@ func (q *slowReadQuorum) newClient() *wire.Client {
 	return wire.NewClient(q.leader.host+":9093", wire.Self{}, q.network.Dial)
 }
 
-// fetch returns the size of the payload that a broker gets from a voter within its request timeout.
-func (q *slowReadQuorum) fetch(v *slowReadVoter, request raft.Request, version int16) int {
+// fetch returns the payload that a broker gets from a voter within its request timeout.
+func (q *slowReadQuorum) fetch(v *slowReadVoter, request raft.Request, version int16) []byte {
 	encoded, err := raftrpc.EncodeRequest(request, version)
 	q.must(err)
 	ctx, cancel := context.WithTimeout(q.t.Context(), 2*time.Second)
@@ -206,11 +210,11 @@ func (q *slowReadQuorum) fetch(v *slowReadVoter, request raft.Request, version i
 	defer c.Close()
 	response, err := c.Do(ctx, encoded)
 	if err != nil {
-		return 0
+		return nil
 	}
 	_, payload, err := raftrpc.DecodeResponse(response)
 	q.must(err)
-	return len(payload)
+	return payload
 }
 
 // retryFor lets a new broker ask for the snapshot every two seconds.
@@ -227,17 +231,54 @@ func (q *slowReadQuorum) servesSnapshot() bool {
 	request := &raft.FetchSnapshotRequest{
 		Replica: raft.ReplicaKey{NodeID: 101}, Epoch: q.epoch, SnapshotID: q.snapshot, MaxBytes: 1 << 20,
 	}
-	return q.fetch(q.leader, request, 1) > 0
+	return len(q.fetch(q.leader, request, 1)) > 0
 }
 
 // servesLog reports whether the first leader still sends its log to another broker.
-func (q *slowReadQuorum) servesLog() bool { return q.servesLogAt(q.leader, q.epoch) }
+func (q *slowReadQuorum) servesLog() bool {
+	request := &raft.FetchRequest{
+		Replica: raft.ReplicaKey{NodeID: 100}, Epoch: q.epoch, FetchOffset: 1, LastFetchedEpoch: q.epoch, MaxBytes: 1 << 20,
+	}
+	return len(q.fetch(q.leader, request, 18)) > 20_000
+}
 
-func (q *slowReadQuorum) servesLogAt(v *slowReadVoter, epoch raft.Epoch) bool {
+// wholeLog returns what a broker at offset 1 fetches from the leader of an epoch, until nothing more comes.
+func (q *slowReadQuorum) wholeLog(v *slowReadVoter, epoch raft.Epoch) (log []byte) {
 	request := &raft.FetchRequest{
 		Replica: raft.ReplicaKey{NodeID: 100}, Epoch: epoch, FetchOffset: 1, LastFetchedEpoch: q.epoch, MaxBytes: 1 << 20,
 	}
-	return q.fetch(v, request, 18) > 20_000
+	for {
+		payload := q.fetch(v, request, 18)
+		if len(payload) == 0 {
+			return log
+		}
+		log = append(log, payload...)
+		for len(payload) > 0 {
+			batch, err := record.DecodeBatch(payload)
+			q.must(err)
+			request.FetchOffset = raft.Offset(batch.LastOffset() + 1)
+			request.LastFetchedEpoch = raft.Epoch(batch.LeaderEpoch)
+			payload = payload[batch.Size:]
+		}
+	}
+}
+
+// createTopic registers and unfences a broker at a voter, and creates a topic on it.
+func (q *slowReadQuorum) createTopic(v *slowReadVoter, name string) {
+	c := wire.NewClient(v.host+":9093", wire.Self{}, q.network.Dial)
+	defer c.Close()
+	ask := func(request kmsg.Request) kmsg.Response {
+		response, err := c.Do(q.t.Context(), request)
+		q.must(err)
+		_, err = cluster.Accepted(response)
+		q.must(err)
+		return response
+	}
+	epoch := ask(cluster.BrokerRegistration(100)).(*kmsg.BrokerRegistrationResponse).BrokerEpoch
+	ask(&kmsg.BrokerHeartbeatRequest{BrokerID: 100, BrokerEpoch: epoch, CurrentMetadataOffset: epoch})
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: name, NumPartitions: 1, ReplicationFactor: 1}}
+	ask(create)
 }
 
 func (q *slowReadQuorum) isReady() bool { return q.isVoterReady(q.leader) }
@@ -351,7 +392,8 @@ func TestHangingReadWithOneVoterDown(t *testing.T) {
 		q.expect("no response from the segment", !q.servesLog())
 		q.writeFor(18 * time.Second)
 		q.expect("a resignation", q.hasLogged("a read of its disk hangs"))
-		q.expect("the log from the successor", q.servesLogAt(successor, q.epoch+1))
+		q.createTopic(successor, "new-orders")
+		q.expect("the new topic at a broker", bytes.Contains(q.wholeLog(successor, q.epoch+1), []byte("new-orders")))
 	})
 }
 
