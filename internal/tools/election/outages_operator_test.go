@@ -29,7 +29,7 @@ var (
 	printedBrokers = regexp.MustCompile(`brokers? ([\d,]*\d)`)
 	printedCopy    = regexp.MustCompile(`can delete records of (brokers? [\d,]*\d), so first copy \w+ files of [^.]*`)
 	printedVoters  = regexp.MustCompile(`cannot spare nodes? ([\d,]*\d), so stop only the broker role`)
-	printedNodes   = regexp.MustCompile(`nodes? ([\d,]*\d): do not elect while a broker is starting there\. Stop`)
+	printedNodes   = regexp.MustCompile(`nodes? ([\d,]*\d): do not elect while a broker is starting there\.`)
 	printedLost    = regexp.MustCompile(`--lost-disks (\S+)`)
 	printedCode    = regexp.MustCompile(`--confirm (\S+)`)
 	printedTopic   = regexp.MustCompile(`^kafka-configs\.sh .*` + UncleanKey + `=false --topic (\S+)$`)
@@ -132,6 +132,10 @@ func (e *enumeration) take(a *advice, o outage, step Step) {
 
 func (e *enumeration) elect(a *advice, o outage, step Step) {
 	if unseen := common(e.brokersIn(printedNodes, step.Text), o.states.brokersThat(phase.isStarting)); len(unseen) > 0 {
+		if strings.Contains(step.Text, "Wait until such a broker") {
+			e.start(a, o)
+			return
+		}
 		a.lost = e.parse(o.lost).withoutBrokers(unseen).String()
 		a.ends = []states{o.states.after(stop, unseen...)}
 		for _, node := range unseen {

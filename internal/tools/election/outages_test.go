@@ -244,7 +244,7 @@ func (e *enumeration) play(o outage) {
 		}
 		first := e.adviceFor(o.withReadLogs())
 		intervenes := !first.startsBroker
-		if !(s.isElectionDue() && intervenes) && !e.losesEligibility(o, i, first) {
+		if !(s.isElectionDue() && intervenes) {
 			e.fault("the steps keep fewer records than any plain starts", o, topics[i], first.text)
 		}
 	}
@@ -279,15 +279,16 @@ func (e *enumeration) isComparable(o outage) bool {
 
 // losesEligibility reports whether a step stops a member of a partition's ELR while it loads its logs, because it has
 // lost its replica of the other partition. Such a stop is never clean.
-func (e *enumeration) losesEligibility(o outage, i int, a *advice) bool {
+func (e *enumeration) losesEligibility(o outage, i int, end states) bool {
 	lost := e.parse(o.lost)
 	return slices.ContainsFunc(o.states[i].ELR.IDs(), func(broker int32) bool {
-		isStopped := o.states.phaseOf(broker) == registered && a.ends[0].phaseOf(broker) == crashed
+		isStopped := o.states.phaseOf(broker) == registered && end.phaseOf(broker) == crashed
 		return isStopped && lost.has(broker, topics[1-i], 0)
 	})
 }
 
-// follow takes the steps to their end. It returns the records that survive in each order of the starts.
+// follow takes the steps to their end. It returns the records that survive in each order of the starts. After a step
+// that losesEligibility, all records of that partition count as kept.
 func (e *enumeration) follow(at position, taken []string) perPartition {
 	const maxSteps = 12
 	kept := perPartition{wholeLog, wholeLog}
@@ -320,9 +321,15 @@ func (e *enumeration) follow(at position, taken []string) perPartition {
 		next.saved = e.checkStep(at.outage, a, next, taken)
 		if a.isLast {
 			keepOnly(next.left())
-		} else {
-			keepOnly(e.follow(next, taken))
+			continue
 		}
+		left := e.follow(next, taken)
+		for i := range end.all() {
+			if e.losesEligibility(at.outage, i, end) {
+				left[i] = wholeLog
+			}
+		}
+		keepOnly(left)
 	}
 	if len(taken) > 1 {
 		e.kept[at] = kept

@@ -66,7 +66,7 @@ func (p Plan) electionSteps(in Invocation) []Step {
 			"because it could become the leader.", problem.Named("broker", lost))
 	}
 	return []Step{{
-		Text:    text + ready.controllerWarning() + ready.divergenceWarning(),
+		Text:    text + p.controllerWarning() + ready.divergenceWarning(),
 		Command: Command(in.Connection, in.Lost).With("--confirm", p.Code(in.Outage.ClusterID)).String(),
 	}}
 }

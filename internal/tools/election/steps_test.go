@@ -14,6 +14,11 @@ import (
 
 func starting(broker int32) Replica { return Replica{Broker: broker, Fetches: true} }
 
+// combined returns a replica whose controller runs, and whose broker may be starting.
+func combined(broker int32) Replica {
+	return Replica{Broker: broker, Fetches: true, IsController: true}
+}
+
 // lastLedBy returns a partition whose ELR has only broker 2.
 func lastLedBy(leader int32, replicas ...Replica) Partition {
 	p := offline(replicas...)
@@ -73,6 +78,16 @@ func TestOrderOfSteps(t *testing.T) {
 		{"the loser only lags", numbered(offline(running(2, 100, 2), lagging)), "", `^Elect broker 2 for 1 partition\.\n`},
 		{"a lost broker starts, and could win", numbered(lastLedBy(2, starting(2), running(1, 50, 0))), "2",
 			`^Stop broker 2 now, and check its disks.*\nkstorage elect -c F\nOnly if .*\n.* --lost-disks 2$`},
+		{"a lost combined node could win", numbered(lastLedBy(1, combined(2), running(1, 50, 0))), "2",
+			`^Elect broker 1 .* runs on node 2: .* Stop such a broker`},
+		{"it could win another partition",
+			numbered(offline(combined(2), empty(1)), lastLedBy(1, combined(2), down(3))), "2",
+			`^Elect broker 1 .* runs on node 2: .* Stop such a broker`},
+		{"it cannot win", numbered(offline(combined(2), running(1, 50, 0))), "2",
+			`^Elect broker 1 .* runs on node 2: .* Wait until such a broker`},
+		{"it wins only against empty logs, and a stop would cost it another ELR",
+			numbered(lastLedBy(1, combined(2), empty(1)), lastLedBy(1, empty(1), combined(2))), "2:orders:0",
+			`^Elect broker 1 .* runs on node 2: .* Wait until such a broker`},
 		{"a start blocks only its own partitions", numbered(offline(starting(2), empty(1)), offline(empty(1))), "2",
 			`^Elect broker 1 for 1 partition\.\n.*\nWait until broker 2 is in service`},
 	} {

@@ -2,6 +2,7 @@ package election
 
 import (
 	"fmt"
+	"slices"
 
 	"kstorage/internal/base/problem"
 )
@@ -47,13 +48,18 @@ func (p Plan) lostWinnerWarning(started []int32) string {
 }
 
 // controllerWarning is for an election that gives up a broker of which the client cannot see whether it is starting.
+// A broker that stops while it loads its logs leaves each ELR, so it stops only if its start can do harm.
 func (p Plan) controllerWarning() string {
-	nodes := p.brokersWhere(func(r Replica) bool { return r.Fetches })
+	nodes := p.With(Elect, Reorder).brokersWhere(func(r Replica) bool { return r.Fetches })
 	if len(nodes) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" A controller runs on %s: do not elect while a broker is starting there. "+
-		"Stop such a broker, and check its disks.", problem.Named("node", nodes))
+	remedy := "Wait until such a broker is in service, or stop it if it stays fenced."
+	if slices.ContainsFunc(p, func(d Decision) bool { return len(d.badWinners(nodes)) > 0 }) {
+		remedy = "Stop such a broker, and check its disks."
+	}
+	return fmt.Sprintf(" A controller runs on %s: do not elect while a broker is starting there. %s",
+		problem.Named("node", nodes), remedy)
 }
 
 // stopWarning is for a step that stops these brokers.
