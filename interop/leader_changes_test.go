@@ -65,7 +65,9 @@ func (m *mixed) changeEngine(t *testing.T, signal syscall.Signal) {
 		if leader.waitEnd(t); signal == syscall.SIGTERM {
 			leader.checkInOrder(t)
 		}
-		if next := m.next(t, signal.String(), begin, before); next == m.engines[before.leader-1].name {
+		next := m.next(t, signal.String(), begin, before)
+		m.restart(t, before.leader)
+		if next == m.engines[before.leader-1].name {
 			signal = syscall.SIGKILL // a leader that shuts down may let the suspended node catch up
 			return errors.New(next + " leads again")
 		}

@@ -73,6 +73,7 @@ func (m *mixed) killLeader(t *testing.T) {
 	if m.next(t, "killed", begin, before) == m.engines[before.leader-1].name {
 		t.Errorf("after node %d was killed, the other node of its engine leads, though it lacks a record", before.leader)
 	}
+	m.restart(t, before.leader)
 }
 
 // freezeThird suspends the other node with the leader's engine, if there is one, until it lacks a committed record. It
@@ -110,21 +111,25 @@ func waitCommit(t *testing.T, nodes []*node) quorumState {
 	return waitQuorum(t, "a new record", nodes, func(q quorumState) bool { return q.highWatermark > leader.end })
 }
 
-// stopLeader shuts the leader down, which resigns first.
+// stopLeader shuts the leader down, which resigns first. A kstorage node waits up to 5 seconds for a successor, and
+// must end once it has one. The election itself has no limit: on a busy machine, a new JVM needs seconds for it.
 func (m *mixed) stopLeader(t *testing.T) {
 	t.Helper()
 	before := waitFollowing(t, m.nodes, m.nodes...)
-	limit := serverLimit
-	if m.engines[before.leader-1].name == ofKstorage.name {
-		limit = promptStopTimeout
-	}
+	leader := m.servers[before.leader-1]
 	begin := time.Now()
-	stopInOrder(t, limit, m.servers[before.leader-1])
+	leader.signal(syscall.SIGTERM)
 	m.next(t, "stopped", begin, before)
+	elected := time.Now()
+	leader.waitEnd(t)
+	leader.checkInOrder(t)
+	if late := time.Since(elected); late > 3*time.Second && m.engines[before.leader-1].name == ofKstorage.name {
+		t.Errorf("node %d ended %v after the election of its successor", before.leader, late)
+	}
+	m.restart(t, before.leader)
 }
 
-// next waits for the next leader after that of before, which ended at begin. It restarts the old leader and returns
-// the new one's engine.
+// next waits for the next leader after that of before, which ended at begin. It returns the new leader's engine.
 func (m *mixed) next(t *testing.T, what string, begin time.Time, before quorumState) string {
 	t.Helper()
 	after := waitQuorum(t, "another leader", m.nodes, func(q quorumState) bool { return q.epoch > before.epoch })
@@ -132,11 +137,16 @@ func (m *mixed) next(t *testing.T, what string, begin time.Time, before quorumSt
 	to := m.engines[after.leader-1]
 	t.Logf("a leader of %s was %s, one of %s leads %v later",
 		from.name, what, to.name, time.Since(begin).Round(time.Millisecond))
-	again := from.start(t, m.nodes[before.leader-1])
-	again.wait(t, started)
-	m.servers[before.leader-1] = again
-	waitFollowing(t, m.nodes, append(m.nodes, m.broker.node)...)
 	return to.name
+}
+
+// restart starts a node that has ended, and waits until all nodes are up to date.
+func (m *mixed) restart(t *testing.T, id int) {
+	t.Helper()
+	i := id - 1
+	m.servers[i] = m.engines[i].start(t, m.nodes[i])
+	m.servers[i].wait(t, started)
+	waitFollowing(t, m.nodes, append(m.nodes, m.broker.node)...)
 }
 
 // swap stops a node and starts the other engine on its files.
@@ -149,9 +159,7 @@ func (m *mixed) swap(t *testing.T, id int) {
 	} else {
 		m.engines[i] = ofKstorage
 	}
-	m.servers[i] = m.engines[i].start(t, m.nodes[i])
-	m.servers[i].wait(t, started)
-	waitFollowing(t, m.nodes, append(m.nodes, m.broker.node)...)
+	m.restart(t, id)
 }
 
 // TestMixedQuorum forces elections between kstorage and Kafka controllers, with each engine in the majority once. Then
