@@ -40,16 +40,22 @@ var differences = []struct {
 		lost := !tr.formatted(metadata) && !tr.unreadable(metadata)
 		return tr.standalone && lost && slices.ContainsFunc(dirs, tr.formatted)
 	}},
+	{"format", "no node can connect to a voter with port 0", func(tr trial) bool {
+		_, metadata := tr.directories()
+		hasPort := !strings.HasSuffix(tr.setting("listeners"), ":0")
+		isAdvertised := strings.Contains(tr.setting("advertised.listeners"), "CONTROLLER")
+		return tr.standalone && !hasPort && !isAdvertised && !tr.formatted(metadata)
+	}},
 	{"info", "two directories have the same directory id", func(tr trial) bool {
 		dirs, _ := tr.directories()
 		return slices.Contains(dirs, "d1") && slices.Contains(dirs, "d2") &&
 			strings.Contains(tr.before["d1/meta.properties"], firstDirectoryID) &&
 			strings.Contains(tr.before["d2/meta.properties"], firstDirectoryID)
 	}},
-	{"info", "the zero checkpoint is corrupt", func(tr trial) bool {
+	{"info", "the zero checkpoint of a controller is corrupt", func(tr trial) bool {
 		_, empty := tr.before["d1/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"]
 		_, metadata := tr.directories()
-		return empty && metadata == "d1" && (tr.formatted("d1") || tr.setting("process.roles") == "broker")
+		return empty && metadata == "d1" && tr.formatted("d1") && tr.setting("process.roles") != "broker"
 	}},
 }
 
