@@ -123,7 +123,7 @@ func (m *mixed) stopLeader(t *testing.T) {
 	elected := time.Now()
 	leader.waitEnd(t)
 	leader.checkInOrder(t)
-	if late := time.Since(elected); late > 3*time.Second && m.engines[before.leader-1].name == ofKstorage.name {
+	if late := time.Since(elected); late > 2*time.Second && m.engines[before.leader-1].name == ofKstorage.name {
 		t.Errorf("node %d ended %v after the election of its successor", before.leader, late)
 	}
 	m.restart(t, before.leader)
