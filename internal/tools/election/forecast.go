@@ -82,6 +82,19 @@ func (p Plan) harmedBy(started ...int32) Plan {
 	return p.waiting().where(func(d Decision) bool { return len(common(brokersOf(d.badWinners(started)), started)) > 0 })
 }
 
+// ifStarting returns the plan for the case that a broker is starting on each combined node that fetches.
+func (p Plan) ifStarting() (assumed Plan) {
+	for _, d := range p {
+		partition := d.seen
+		partition.Replicas = slices.Clone(d.seen.Replicas)
+		for i := range partition.Replicas {
+			partition.Replicas[i].IsController = false
+		}
+		assumed = append(assumed, decide(partition, Lost{brokers: d.declared}))
+	}
+	return assumed
+}
+
 // harmfulStarts returns those of the brokers whose start may let a bad winner lead. It assumes that the elections of
 // the plan have taken place, because their step comes first.
 func (p Plan) harmfulStarts(brokers []int32) []int32 {

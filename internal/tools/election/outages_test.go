@@ -277,13 +277,14 @@ func (e *enumeration) isComparable(o outage) bool {
 	return true
 }
 
-// losesEligibility reports whether a step stops a member of a partition's ELR while it loads its logs, because it has
-// lost its replica of the other partition. Such a stop is never clean.
+// losesEligibility reports whether a step stops a member of a partition's ELR while it loads its logs, because it could
+// win the other partition with a lost replica. Such a stop is never clean.
 func (e *enumeration) losesEligibility(o outage, i int, end states) bool {
 	lost := e.parse(o.lost)
 	return slices.ContainsFunc(o.states[i].ELR.IDs(), func(broker int32) bool {
 		isStopped := o.states.phaseOf(broker) == registered && end.phaseOf(broker) == crashed
-		return isStopped && lost.has(broker, topics[1-i], 0)
+		isLost := o.states[1-i] != nil && lost.has(broker, topics[1-i], 0)
+		return isStopped && isLost && slices.Contains(o.states[1-i].plainWinners(), broker)
 	})
 }
 

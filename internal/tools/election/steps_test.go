@@ -38,6 +38,8 @@ func TestOrderOfSteps(t *testing.T) {
 	shortLeader := lastLedBy(3, running(3, 60, 0), down(2), running(1, 100, 0))
 	lagging := running(1, 60, 0)
 	lagging.IsPrefix = evidence.Yes()
+	twoEligible := lastLedBy(1, empty(1), combined(2), combined(3))
+	twoEligible.ELR = metadata.BrokersOf(2, 3)
 	for _, c := range []struct {
 		name       string
 		partitions []Partition
@@ -83,6 +85,10 @@ func TestOrderOfSteps(t *testing.T) {
 		{"it could win another partition",
 			numbered(offline(combined(2), empty(1)), lastLedBy(1, combined(2), down(3))), "2",
 			`^Elect broker 1 .* runs on node 2: .* Stop such a broker`},
+		{"its start could let an empty last leader win", numbered(lastLedBy(1, empty(1), combined(2))), "1,2",
+			`^Elect broker 1 .* runs on node 2: .* Stop such a broker`},
+		{"it could do so together with another node", numbered(offline(combined(2), running(4, 50, 0)), twoEligible),
+			"1:orders:1,2:orders:0", `^Elect broker 4 .* runs on node 2: .* Stop such a broker`},
 		{"it cannot win", numbered(offline(combined(2), running(1, 50, 0))), "2",
 			`^Elect broker 1 .* runs on node 2: .* Wait until such a broker`},
 		{"it wins only against empty logs, and a stop would cost it another ELR",

@@ -2,7 +2,6 @@ package election
 
 import (
 	"fmt"
-	"slices"
 
 	"kstorage/internal/base/problem"
 )
@@ -54,8 +53,8 @@ func (p Plan) controllerWarning() string {
 	if len(nodes) == 0 {
 		return ""
 	}
-	remedy := "Wait until such a broker is in service, or stop it if it stays fenced."
-	if slices.ContainsFunc(p, func(d Decision) bool { return len(d.badWinners(nodes)) > 0 }) {
+	remedy := "Wait until such a broker is in service, and run this command again. If it stays fenced, stop it."
+	if p.ifStarting().IsUrgent() {
 		remedy = "Stop such a broker, and check its disks."
 	}
 	return fmt.Sprintf(" A controller runs on %s: do not elect while a broker is starting there. %s",
