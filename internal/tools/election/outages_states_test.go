@@ -62,6 +62,13 @@ func (s *state) isElectionDue() bool {
 	return s.isUnclean && s.isOffline() && slices.ContainsFunc(s.Replicas.IDs(), runs)
 }
 
+// mayElect reports whether the start of a broker may make it the leader, as far as a client can see. The metadata does
+// not show whether the members of the ELR were shut down cleanly, and so whether they keep the last leader out.
+func (s *state) mayElect(broker int32) bool {
+	isTrusted := s.ISR.Contains(broker) || s.ELR.Contains(broker) || s.LastKnownELR.Contains(broker)
+	return s.isOffline() && (isTrusted || s.isUnclean)
+}
+
 type eventKind int
 
 const (

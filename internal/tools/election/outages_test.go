@@ -284,7 +284,7 @@ func (e *enumeration) losesEligibility(o outage, i int, end states) bool {
 	return slices.ContainsFunc(o.states[i].ELR.IDs(), func(broker int32) bool {
 		isStopped := o.states.phaseOf(broker) == registered && end.phaseOf(broker) == crashed
 		isLost := o.states[1-i] != nil && lost.has(broker, topics[1-i], 0)
-		return isStopped && isLost && slices.Contains(o.states[1-i].plainWinners(), broker)
+		return isStopped && isLost && o.states[1-i].mayElect(broker)
 	})
 }
 
