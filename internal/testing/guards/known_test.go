@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"kstorage/internal/testing/tier"
 )
 
@@ -93,6 +95,12 @@ func TestKnownAccidents(t *testing.T) {
 		{"two brokers lose their disks after the third has crashed",
 			scenario{sixMachines, twoDisksAndACrash, boot}, "plan: an election is run"},
 		{"the same without ELR", scenario{withoutELR, twoDisksAndACrash, boot}, "plan: an election is run"},
+		{"no node responds to a request of elect",
+			scenario{withoutELR, []accident{
+				{kind: ignored, node: 1, api: kmsg.DescribeCluster, variant: true}, {kind: powerCut, node: 1},
+				after(replicaRemoved, 13), after(replicaRemoved, 12),
+			}, boot},
+			"fix: plan elections"},
 		{"the longest log has diverged",
 			scenario{withoutELR, []accident{after(nodeKilled, 11), after(nodeKilled, 12), after(diskLost, 13)}, boot},
 			"plan: an election is run"},

@@ -75,6 +75,8 @@ func (w *world) followStatusFix(text string) bool {
 		return true
 	case strings.Contains(text, "permission") || strings.Contains(text, " ACL"):
 		return w.grantPermissions(nil)
+	case strings.Contains(text, "may hang"): // only if all nodes do: the command must get past a single one
+		return w.endFaults(func(f requestFault) bool { return !f.refuses && f.only == nil })
 	}
 	return false
 }

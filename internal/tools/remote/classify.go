@@ -20,6 +20,8 @@ import (
 const fixNodeSecurity = "check that all nodes have the same TLS and SASL settings for the controller listener, " +
 	"such as listener.security.protocol.map and sasl.mechanism.controller.protocol"
 
+const fixSilentHost = "check that the host is up, and that no firewall blocks the port"
+
 // FixDNS is the way out if a name does not resolve.
 var FixDNS = Fix{
 	Client: "check the host name and the DNS server",
@@ -107,6 +109,7 @@ func classifyLost(err error) *Failure {
 	case errors.Is(err, context.DeadlineExceeded):
 		f.Cause = TimedOut
 		f.Reason = "no response in time"
+		f.Fix.Client = cmp.Or(f.Fix.Client, "check the log of the node, which may hang or be overloaded")
 		f.Fix.Node = "" // between nodes, a frozen one is the likelier cause
 	case isFrame && frame.Length>>16 == tlsAlertPrefix:
 		f.Cause = Corrupt
@@ -155,11 +158,13 @@ func ClassifyDial(err error) *Failure {
 	case code == syscall.EHOSTUNREACH, code == syscall.EHOSTDOWN, code == syscall.ETIMEDOUT:
 		f.Cause = HostSilent
 		f.Reason = code.Error()
+		f.Fix.Client = fixSilentHost
 	case hasCode:
 		f.Reason = code.Error()
 	case isNetErr && netErr.Timeout():
 		f.Cause = HostSilent
 		f.Reason = "no connection in time"
+		f.Fix.Client = fixSilentHost
 	}
 	return f
 }

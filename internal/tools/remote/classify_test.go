@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -38,6 +39,22 @@ func TestClassify(t *testing.T) {
 	} {
 		if f := Classify(fmt.Errorf("c1:1: %w", test.err)); f.Unsent != test.unsent || f.Final != test.final {
 			t.Errorf("%s: %+v", name, *f)
+		}
+	}
+}
+
+func TestSilenceHasWayOut(t *testing.T) {
+	for _, test := range []struct {
+		err  error
+		want string
+	}{
+		{context.DeadlineExceeded, "may hang"},
+		{fmt.Errorf("%w: %w", wire.ErrHandshake, context.DeadlineExceeded), "security.protocol"},
+		{ClassifyDial(&net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}), "firewall"},
+		{ClassifyDial(syscall.EHOSTUNREACH), "firewall"},
+	} {
+		if fix := Classify(test.err).Fix.Client; !strings.Contains(fix, test.want) {
+			t.Errorf("%v: %q", test.err, fix)
 		}
 	}
 }
