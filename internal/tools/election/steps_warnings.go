@@ -54,7 +54,8 @@ func (p Plan) controllerWarning() string {
 		return ""
 	}
 	remedy := "Wait until such a broker is in service, and run this command again. If it stays fenced, stop it."
-	if p.ifStarting().IsUrgent() {
+	affected := p.where(func(d Decision) bool { return len(common(d.assignment(), nodes)) > 0 })
+	if affected.ifStarting().IsUrgent() {
 		remedy = "Stop such a broker, and check its disks."
 	}
 	return fmt.Sprintf(" A controller runs on %s: do not elect while a broker is starting there. %s",
