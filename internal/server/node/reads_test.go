@@ -342,7 +342,7 @@ func TestHangingReadOfSegment(t *testing.T) {
 			q.expect("responses from the snapshot", q.servesSnapshot())
 		}
 		q.expect("one read, and an alarm", q.disk.reads.Load() == 1 && !q.isReady())
-		time.Sleep(10 * time.Second)
+		time.Sleep(resignAfterRead) // the election may need the second successor
 		q.expect("another leader", q.hasLogged("a read of its disk hangs") && q.hasLogged("self=false"))
 	})
 }
