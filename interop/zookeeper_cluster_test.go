@@ -137,6 +137,20 @@ func (c *zooKeeperCluster) restart(t *testing.T, mode brokerMode, brokers ...*no
 	c.start(t, configured...)
 }
 
+// copyMetadata restarts the last brokers for the migration, and waits until the controller has taken over.
+//
+// The controller takes over as soon as the last broker registers, so it stays down until all replicas are in sync.
+// Otherwise Kafka 3.9 can get stuck. It elects no leader for a partition that it has copied without one, if the brokers
+// are already unfenced. And a broker drops an AlterPartition that is in flight, and never sends another one.
+func (c *zooKeeperCluster) copyMetadata(t *testing.T, lastBrokers ...*node) {
+	t.Helper()
+	c.stop(t, c.controller)
+	c.restart(t, migrating, lastBrokers...)
+	c.waitInSync(t)
+	c.start(t, c.migratingController(t))
+	c.servers[c.controller.id].wait(t, migrationCopied)
+}
+
 // rollBack returns the stopped brokers to ZooKeeper, once the controller of an unfinished migration is gone.
 func (c *zooKeeperCluster) rollBack(t *testing.T) {
 	t.Helper()

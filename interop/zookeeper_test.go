@@ -32,7 +32,7 @@ func TestLeavingZooKeeper(t *testing.T) {
 		run  func(*testing.T)
 	}{
 		{"under ZooKeeper", c.checkUnderZooKeeper},
-		{"an empty controller", c.beginMigration},
+		{"an empty controller", c.formatController},
 		{"the controller waits for the brokers", c.restartBrokersForMigration},
 		{"both stores are written", c.checkDualWrite},
 		{"a rollback", c.checkRollback},
@@ -130,8 +130,8 @@ func (c *zooKeeperCluster) checkUnderZooKeeper(t *testing.T) {
 	expectResult(t, onLog(t, b, "dump"), 0, "version 0")
 }
 
-// beginMigration formats the controller as the refusal of --auto says, and starts it.
-func (c *zooKeeperCluster) beginMigration(t *testing.T) {
+// formatController formats the controller as the refusal of --auto says.
+func (c *zooKeeperCluster) formatController(t *testing.T) {
 	n := c.migratingController(t)
 	id := storedIDs(c.brokers[0]).ClusterID
 	refusal := onNode(t, n, "format --auto --dry-run")
@@ -146,7 +146,6 @@ func (c *zooKeeperCluster) beginMigration(t *testing.T) {
 	expectQuiet(t, onNode(t, n, "format --auto"))
 	expectQuiet(t, onNode(t, n, "info"))
 	expectResult(t, onNode(t, n, "start --dry-run"), 1, saysNoNewCluster)
-	c.start(t, n)
 }
 
 // checkQuorum runs the commands that need only the controller, and so serve at each stage.
@@ -181,6 +180,7 @@ func (c *zooKeeperCluster) checkUnknownTopics(t *testing.T) {
 }
 
 func (c *zooKeeperCluster) restartBrokersForMigration(t *testing.T) {
+	c.start(t, c.migratingController(t))
 	c.checkQuorum(t)
 	c.checkUnknownTopics(t) // the controller knows no broker
 	onNewDisk := newNode(t, t.TempDir(), 2, "broker", []string{"d1"}).write(t, bootstrapServers(c.controller))
@@ -203,8 +203,7 @@ func (c *zooKeeperCluster) restartBrokersForMigration(t *testing.T) {
 		t.Errorf("status --wait has not waited for the copy:\n%s", wait.Tail())
 	}
 
-	c.restart(t, migrating, c.brokers[1])
-	c.servers[c.controller.id].wait(t, migrationCopied)
+	c.copyMetadata(t, c.brokers[1])
 	if out := wait.waitEnd(t); !wait.cmd.ProcessState.Success() {
 		t.Errorf("status --wait after the copy:\n%s", out)
 	}
@@ -222,16 +221,22 @@ func (c *zooKeeperCluster) checkHealthyBrokers(t *testing.T) {
 	expectResult(t, c.ask(t, "unregister 1 --dry-run"), 1, saysInUse)
 }
 
-// checkMigratingBroker runs the commands that precede a start under KRaft, while the log shows a migration.
-func (c *zooKeeperCluster) checkMigratingBroker(t *testing.T, broker *node) {
+// waitForCopiedTopic waits until a broker has fetched the topic from the controller.
+func waitForCopiedTopic(t *testing.T, b *node) {
 	t.Helper()
-	b := c.brokerIn(t, underKRaft, broker)
 	eventually(t, "the migration in the broker's log", func() error {
 		if r := onLog(t, b, "dump --state"); !strings.Contains(r.stdout, "topic name=orders") {
 			return fmt.Errorf("%v", r)
 		}
 		return nil
 	})
+}
+
+// checkMigratingBroker runs the commands that precede a start under KRaft, while the log shows a migration.
+func (c *zooKeeperCluster) checkMigratingBroker(t *testing.T, broker *node) {
+	t.Helper()
+	b := c.brokerIn(t, underKRaft, broker)
+	waitForCopiedTopic(t, b)
 	expectResult(t, onNode(t, b, "format --auto"), 0, saysUnfinished, saysRollback)
 	expectResult(t, onNode(t, b, c.formatAgain()), 0, saysUnfinished, saysRollback)
 	expectResult(t, onNode(t, b, "start --dry-run"), 1, saysUnfinished)
@@ -276,10 +281,10 @@ func (c *zooKeeperCluster) checkRollback(t *testing.T) {
 
 // migrateAgain ends with brokers under KRaft, while the controller still writes both stores.
 func (c *zooKeeperCluster) migrateAgain(t *testing.T) {
-	c.beginMigration(t)
-	c.restart(t, migrating, c.brokers...)
-	c.servers[c.controller.id].wait(t, migrationCopied)
+	c.formatController(t)
+	c.copyMetadata(t, c.brokers...)
 	for i, b := range c.brokers {
+		waitForCopiedTopic(t, b) // its log does not grow after the stop
 		c.waitInSync(t)
 		expectResult(t, c.ask(t, fmt.Sprint("status --wait --can-stop ", b.id)), 0, "can stop")
 		c.stop(t, b)
