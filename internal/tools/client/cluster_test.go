@@ -370,6 +370,32 @@ func TestChangesAreMadeOnce(t *testing.T) {
 	}
 }
 
+// A broker holds a forwarded change while the quorum has no leader, so its silence is no sign that it hangs.
+func TestChangeWithoutResponse(t *testing.T) {
+	for _, test := range []struct {
+		apis        []int16
+		controllers bool
+		fix         string
+	}{
+		{quorumAPIs, true, "check the log of the node"},
+		{brokerAPIs, false, fixAskController},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			k := newTalk(t, network{"c1:1": speaks(t, test.apis, func(q kmsg.Request) (kmsg.Response, error) {
+				if q.Key() == int16(kmsg.DescribeCluster) {
+					return clusterOf(1), nil
+				}
+				return nil, errSilent
+			})}, "c1:1", test.controllers)
+			err := k.Voters().sendRemoval(t.Context(), 2, uuid.UUID{2})
+			p, isProblem := errors.AsType[*problem.Problem](err)
+			if !isProblem || !strings.HasPrefix(p.Fix, test.fix) || !strings.Contains(p.Fix, "may have been made") {
+				t.Errorf("%#v should say %q", err, test.fix)
+			}
+		})
+	}
+}
+
 // The error does not say that an update may have been made if no node ever got it.
 func TestUpdateThatWasNotSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

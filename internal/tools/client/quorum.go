@@ -107,9 +107,7 @@ func (q Quorum) askLeader(ctx context.Context) (*health.Quorum, error) {
 		state.ClusterID = n.cluster.ClusterID
 		return state, nil
 	}
-	f := remote.Classify(err)
-	forwardedInVain := !c.options.Controllers && f.Cause == remote.TimedOut && !f.Unsent
-	if forwardedInVain {
+	if c.options.forwardedInVain(remote.Classify(err)) {
 		setFix(err, fixAskController)
 	}
 	return nil, err

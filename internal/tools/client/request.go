@@ -49,6 +49,11 @@ func (o *Options) explain(n Node, kind requestKind, err error) *problem.Problem 
 	return p
 }
 
+// forwardedInVain reports whether a broker has not responded in time to a request that it passes on to the leader.
+func (o *Options) forwardedInVain(f *remote.Failure) bool {
+	return !o.Controllers && f.Cause == remote.TimedOut && !f.Unsent
+}
+
 // send calls request with the client of a node, and explains its error. If the node is the active controller, the
 // request ends when another controller has replaced it.
 func send[R any](
