@@ -147,8 +147,9 @@ func (c *zooKeeperCluster) copyMetadata(t *testing.T, lastBrokers ...*node) {
 	c.stop(t, c.controller)
 	c.restart(t, migrating, lastBrokers...)
 	c.waitInSync(t)
-	c.start(t, c.migratingController(t))
-	c.servers[c.controller.id].wait(t, migrationCopied)
+	s := c.kafka.start(t, c.migratingController(t))
+	c.servers[c.controller.id] = s
+	s.wait(t, migrationCopied) // may precede the line that says that the server has started
 }
 
 // rollBack returns the stopped brokers to ZooKeeper, once the controller of an unfinished migration is gone.
