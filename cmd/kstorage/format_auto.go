@@ -38,6 +38,7 @@ func (s *session) formatAuto(
 		Format:             options,
 		Scram:              o.scram.Values,
 		Installed:          found,
+		Root:               s.Root,
 		DryRun:             o.dryRun.On,
 		Timeout:            timeout,
 		AcceptLostReplicas: o.acceptLostReplicas.On,

@@ -40,6 +40,7 @@ func (s *session) completeFromQuorum(
 		Timeout:  timeout,
 		Waits:    s.noteWait,
 		OnSlow:   s.Note,
+		Root:     s.Root,
 	}
 	options, err = quorum.Complete(ctx, options)
 	return options, s.explain(err)

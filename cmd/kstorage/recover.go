@@ -127,6 +127,7 @@ func (s *session) recover(ctx context.Context, o *recoverOptions) error {
 		Timeout:       timeout,
 		Dial:          wire.Dial,
 		Lookup:        net.DefaultResolver.LookupNetIP,
+		Root:          s.Root,
 		Stdin:         os.Stdin,
 		Random:        s.Random,
 		Now:           s.Now,

@@ -72,6 +72,7 @@ func (s *session) previewFormat(
 		Kstorage:  true,
 		DryRun:    true,
 		Installed: s.ownKafka(o),
+		Root:      s.Root,
 	})
 	s.WarnAll(r.Warnings)
 	switch {

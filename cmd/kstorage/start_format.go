@@ -94,6 +94,7 @@ func (s *session) startAuto(
 		Kstorage:  true,
 		Log:       log,
 		Installed: s.ownKafka(o),
+		Root:      s.Root,
 		Waits: func(p *problem.Problem) {
 			waits.Store(p.Error())
 			log.Info("Waiting to format the node", "for", p.What, "found", p.Where, "fix", p.Fix)

@@ -68,10 +68,11 @@ type Options struct {
 
 	AcceptLostReplicas bool // a broker does not wait for other leaders of the replicas that it has lost
 
+	Root fs.FS // the root directory, for etc/fstab and proc/self/mountinfo; nil for a machine without volumes
+
 	// These reach the machine. nil stands for the real one.
 	Dial   wire.DialFunc                              // connects, without TLS and SASL
 	Listen func(address string) (net.Listener, error) // binds a TCP address
-	Root   fs.FS                                      // the root directory, for etc/fstab and proc/self/mountinfo
 
 	// These only explain a wait. With Dial, nil stands for a machine that does not know.
 	Resolve   func(ctx context.Context, network, host string) ([]netip.Addr, error) // as net.Resolver.LookupNetIP

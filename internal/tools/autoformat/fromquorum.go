@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"time"
 
 	"kstorage/features"
@@ -31,6 +32,7 @@ type Quorum struct {
 	Waits    func(*problem.Problem) // as in Options
 	OnSlow   func(text string)      // is called, from several goroutines, if a controller is slow to respond
 	Dial     wire.DialFunc          // as in Options
+	Root     fs.FS                  // as in Options
 }
 
 func (q Quorum) addresses() []string { return client.ControllerAddresses(q.Config) }
@@ -65,7 +67,7 @@ func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options,
 	}
 	o.NoInitialControllers = conf.IsController
 	dirs := readDirectories(conf)
-	warnings, err := checkMounts(nil, dirs)
+	warnings, err := checkMounts(q.Root, dirs)
 	if err != nil {
 		return o, err
 	}

@@ -22,11 +22,11 @@ type mountTable struct {
 }
 
 // checkMounts refuses to format a directory on a volume that is not mounted: the files would be on the disk below, and
-// the volume would hide them when it returns. It only warns of a formatted directory there. A nil root is the real one.
+// the volume would hide them when it returns. It only warns of a formatted directory there. root is as in Options.
 // The caller has read the directories, which has triggered their automounts.
 func checkMounts(root fs.FS, dirs directories) (warnings []string, err error) {
 	if root == nil {
-		root = os.DirFS("/")
+		return nil, nil
 	}
 	table := mountTable{expected: readFstab(root), mounted: readMountinfo(root)}
 	var errs []error

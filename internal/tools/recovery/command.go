@@ -41,7 +41,7 @@ type Command struct {
 	Dial          wire.DialFunc                              // connects, without TLS and SASL
 	Listen        func(address string) (net.Listener, error) // binds a TCP address; nil: the real one
 	Lookup        func(ctx context.Context, network, host string) ([]netip.Addr, error)
-	Root          fs.FS // the root directory, for the mounted volumes; nil: the real one
+	Root          fs.FS // the root directory, for the mounted volumes; nil: none
 	Stdin         io.Reader
 	Random        io.Reader
 	Now           func() time.Time
