@@ -3,7 +3,6 @@ package format
 import (
 	"errors"
 	"io/fs"
-	"slices"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
@@ -48,11 +47,11 @@ func (p *Plan) findBrokerData(d metaprops.Dir) (obstacle, hint string) {
 	if d.State == metaprops.Failed {
 		return d.Err.Error(), repair
 	}
-	entries, err := p.disk.ReadDir(d.Path)
+	partitions, err := logdir.Partitions(p.disk, d.Path)
 	if err != nil && !d.Missing {
 		return err.Error(), repair
 	}
-	if slices.ContainsFunc(entries, isPartition) {
+	if len(partitions) > 0 {
 		return d.Path + " has partitions, which may be of another cluster",
 			"restore the meta.properties that belongs to the partitions, or set log.dirs to empty directories"
 	}
@@ -66,5 +65,3 @@ func (p *Plan) findBrokerData(d metaprops.Dir) (obstacle, hint string) {
 	return logDir + " has metadata, which may be of another cluster",
 		"stop the node, move " + logDir + " out of the log directories"
 }
-
-func isPartition(entry fs.DirEntry) bool { return logdir.IsTopicPartition(entry.Name()) }

@@ -131,7 +131,7 @@ func registers(r record.Record, nodeID int32) bool {
 // hasPartitions ignores a directory that it cannot read, as a broker does.
 func hasPartitions(fsys disk.FS, e metaprops.Ensemble) bool {
 	return slices.ContainsFunc(e.Dirs, func(d metaprops.Dir) bool {
-		entries, _ := fsys.ReadDir(d.Path)
-		return slices.ContainsFunc(entries, isPartition)
+		partitions, _ := logdir.Partitions(fsys, d.Path)
+		return len(partitions) > 0
 	})
 }

@@ -8,11 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"time"
 
-	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
 	"kstorage/metaprops"
 )
@@ -179,12 +177,4 @@ func Hazards(fsys disk.FS, dirs []string) []string {
 		}
 	}
 	return warnings
-}
-
-// partition is the name of a directory with data of a topic: topic-0, and topic-0.ID-delete, -future, -stray.
-var partition = regexp.MustCompile(`^.+-\d+$|^.+-\d+\.[0-9a-f]+-(delete|future|stray)$`)
-
-// IsTopicPartition reports whether a directory of this name, in a log directory, has the data of a topic.
-func IsTopicPartition(name string) bool {
-	return name != checkpoint.MetadataDir && partition.MatchString(name)
 }

@@ -3,7 +3,6 @@ package storedlog
 import (
 	"cmp"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,10 +32,10 @@ type traces struct {
 	dir    metaprops.Dir
 	nodeID int32
 
-	marker  *metaprops.Properties // nil if the directory has none
-	entries []fs.DirEntry         // of the directory
-	voter   uuid.UUID             // the node's id among the voters of a log in this directory, or uuid.Nil
-	image   *metadata.Image       // of the node's log; nil if it is unknown
+	marker     *metaprops.Properties // nil if the directory has none
+	partitions []string              // in the directory
+	voter      uuid.UUID             // the node's id among the voters of a log in this directory, or uuid.Nil
+	image      *metadata.Image       // of the node's log; nil if it is unknown
 }
 
 func readTraces(fsys disk.FS, e metaprops.Ensemble, dir string, nodeID int32) traces {
@@ -44,7 +43,7 @@ func readTraces(fsys disk.FS, e metaprops.Ensemble, dir string, nodeID int32) tr
 	if marker, err := logdir.ReadMarker(fsys, dir); err == nil && marker.ClusterID != "" {
 		t.marker = &marker
 	}
-	t.entries, _ = fsys.ReadDir(dir)
+	t.partitions, _ = logdir.Partitions(fsys, dir)
 	logDir := e.MetadataDir
 	if files, err := List(fsys, disk.Join(dir, checkpoint.MetadataDir)); err == nil {
 		logDir = dir
@@ -128,8 +127,8 @@ func (t traces) registeredID() uuid.UUID {
 	if len(registered) == 1 && len(t.dirs.Dirs) == 1 {
 		found = registered[0]
 	}
-	for _, e := range t.entries {
-		p, known := partitionNamed(t.image, e.Name())
+	for _, name := range t.partitions {
+		p, known := partitionNamed(t.image, name)
 		if !known {
 			continue
 		}

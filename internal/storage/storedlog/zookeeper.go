@@ -90,10 +90,9 @@ func findLog(fsys disk.FS, e metaprops.Ensemble) (logDir string, found evidence.
 }
 
 func mayHavePartitions(fsys disk.FS, dirs []metaprops.Dir) bool {
-	isPartition := func(e fs.DirEntry) bool { return logdir.IsTopicPartition(e.Name()) }
 	return slices.ContainsFunc(dirs, func(d metaprops.Dir) bool {
-		entries, err := fsys.ReadDir(d.Path)
-		return err != nil || slices.ContainsFunc(entries, isPartition)
+		partitions, err := logdir.Partitions(fsys, d.Path)
+		return err != nil || len(partitions) > 0
 	})
 }
 

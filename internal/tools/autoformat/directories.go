@@ -34,6 +34,8 @@ type content struct {
 	entries evidence.Value[[]fs.DirEntry] // of the directory
 	log     evidence.Value[[]fs.DirEntry] // of its metadata log
 
+	partitions []string // among entries, if those are known
+
 	held           evidence.Value[offsetCheckpoint] // highWatermarksName
 	recoveryPoints evidence.Value[offsetCheckpoint] // recoveryPointsName
 	hasShutDown    evidence.Fact                    // a broker has stopped cleanly since the directory was formatted
@@ -47,6 +49,8 @@ func readDirectories(conf *config.Config) directories {
 	for _, dir := range d.Dirs {
 		c := content{forData: slices.Contains(conf.LogDirs, dir.Path)}
 		c.entries, _ = list(dir.Path)
+		entries, _ := c.entries.Get()
+		c.partitions = logdir.PartitionsAmong(disk.OS, dir.Path, entries)
 		c.log, c.logErr = list(disk.Join(dir.Path, checkpoint.MetadataDir))
 		c.held, c.heldErr = readOffsetCheckpoint(disk.Join(dir.Path, highWatermarksName))
 		c.recoveryPoints, _ = readOffsetCheckpoint(disk.Join(dir.Path, recoveryPointsName))
@@ -94,10 +98,6 @@ func named(name string) func(fs.DirEntry) bool {
 	return func(e fs.DirEntry) bool { return e.Name() == name }
 }
 
-func isPartition(e fs.DirEntry) bool {
-	return logdir.IsTopicPartition(e.Name()) && !e.Type().IsRegular()
-}
-
 // isOfBroker reports whether only a broker that has run leaves this entry.
 func isOfBroker(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), "-offset-checkpoint") }
 
@@ -142,11 +142,8 @@ func (d directories) lacksDisk(ids []uuid.UUID) bool {
 func (d directories) partitions() map[string]bool {
 	kept := map[string]bool{}
 	for _, c := range d.contents {
-		entries, _ := c.entries.Get() // what cannot be seen does not count as kept
-		for _, e := range entries {
-			if isPartition(e) {
-				kept[e.Name()] = true
-			}
+		for _, name := range c.partitions { // what cannot be seen does not count as kept
+			kept[name] = true
 		}
 	}
 	return kept
@@ -174,14 +171,11 @@ func (d directories) checkEmpty(knowsCluster bool) error {
 // that responds, and the broker would then give it up.
 func (d directories) refusePartitions() error {
 	for _, dir := range d.In(metaprops.Empty) {
-		entries, known := d.contents[dir.Path].entries.Get()
-		if !known {
-			continue // format.New does not format a directory that it cannot list, and says why
-		}
-		if i := slices.IndexFunc(entries, isPartition); i >= 0 {
+		// format.New does not format a directory that it cannot list, and says why.
+		if partitions := d.contents[dir.Path].partitions; len(partitions) > 0 {
 			return &problem.Problem{
 				What:  dir.Path + " has partitions, but no meta.properties that names their cluster",
-				Where: disk.Join(dir.Path, entries[i].Name()),
+				Where: disk.Join(dir.Path, partitions[0]),
 				Fix:   storedlog.FixLostProperties(disk.OS, d.Ensemble, dir.Path, d.nodeID),
 			}
 		}

@@ -3,7 +3,6 @@ package autoformat
 import (
 	"context"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 
@@ -289,7 +288,10 @@ func (d directories) brokerHasRun() evidence.Fact {
 	result := evidence.Unknown("none of the data directories is formatted")
 	for _, dir := range d.Dirs {
 		c := d.contents[dir.Path]
-		traces := has(c.entries, func(e fs.DirEntry) bool { return isPartition(e) || isOfBroker(e) })
+		if len(c.partitions) > 0 {
+			return evidence.Yes()
+		}
+		traces := has(c.entries, isOfBroker)
 		if !traces.IsNo() {
 			return traces
 		}

@@ -44,11 +44,9 @@ func readCleanShutdown(conf *config.Config) evidence.Value[int64] {
 func listReplicas(conf *config.Config) map[string]bool {
 	names := map[string]bool{}
 	for _, dir := range conf.LogDirs {
-		entries, _ := disk.OS.ReadDir(dir)
-		for _, e := range entries {
-			if logdir.IsTopicPartition(e.Name()) {
-				names[e.Name()] = true
-			}
+		partitions, _ := logdir.Partitions(disk.OS, dir)
+		for _, name := range partitions {
+			names[name] = true
 		}
 	}
 	return names

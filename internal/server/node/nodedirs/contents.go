@@ -142,7 +142,7 @@ func (st *Storage) readContents(d *logDir) error {
 			c.hasLog = len(log) > 0
 		case name == "lost+found" && isDir:
 			c.hasLostFound = true
-		case logdir.IsTopicPartition(name) && isDir:
+		case logdir.IsPartition(st.fs, d.Path, entry):
 			c.topics = path
 		case isDir:
 			c.data = path

@@ -1,0 +1,43 @@
+package logdir
+
+import (
+	"io/fs"
+	"regexp"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
+)
+
+// partitionName is the name of a directory with data of a topic: topic-0, and topic-0.ID-delete, -future, -stray.
+var partitionName = regexp.MustCompile(`^.+-\d+$|^.+-\d+\.[0-9a-f]+-(delete|future|stray)$`)
+
+// IsPartition reports whether an entry of the log directory dir has the data of a topic. The name alone does not show
+// that, because Kafka ignores a file such as meta.properties.bak-20250131. A link counts unless it is known to lead to
+// a file: its target may be on a volume that is not mounted.
+func IsPartition(fsys disk.FS, dir string, entry fs.DirEntry) bool {
+	if entry.Name() == checkpoint.MetadataDir || !partitionName.MatchString(entry.Name()) {
+		return false
+	}
+	if entry.Type()&fs.ModeSymlink == 0 {
+		return entry.IsDir()
+	}
+	target, err := fsys.Stat(disk.Join(dir, entry.Name()))
+	return err != nil || target.IsDir()
+}
+
+// Partitions returns the names of the partitions in a log directory, sorted.
+func Partitions(fsys disk.FS, dir string) ([]string, error) {
+	entries, err := fsys.ReadDir(dir)
+	return PartitionsAmong(fsys, dir, entries), err
+}
+
+// PartitionsAmong is Partitions for a caller that has listed the directory.
+func PartitionsAmong(fsys disk.FS, dir string, entries []fs.DirEntry) []string {
+	var names []string
+	for _, entry := range entries {
+		if IsPartition(fsys, dir, entry) {
+			names = append(names, entry.Name())
+		}
+	}
+	return names
+}
