@@ -51,6 +51,13 @@ func (b brokenDisk) Access(name string) error {
 	return b.FS.Access(name)
 }
 
+func (b brokenDisk) SyncDir(name string) error {
+	if err := b.fail("SyncDir", name); err != nil {
+		return err
+	}
+	return b.FS.SyncDir(name)
+}
+
 func (b brokenDisk) Lock(name string) (func(), error) {
 	if err := b.fail("Lock", name); err != nil {
 		return nil, err

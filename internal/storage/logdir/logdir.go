@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"syscall"
 	"time"
 
 	"kstorage/internal/base/disk"
@@ -35,7 +36,7 @@ func Make(fsys disk.FS, path string) error {
 		}
 		missing = append(missing, dir)
 	}
-	if err := fsys.SyncDir(disk.Parent(dir)); err != nil && !errors.Is(err, fs.ErrPermission) {
+	if err := syncEarlierEntry(fsys, dir); err != nil {
 		return err
 	}
 	for _, dir := range slices.Backward(missing) {
@@ -47,6 +48,17 @@ func Make(fsys disk.FS, path string) error {
 		}
 	}
 	return nil
+}
+
+// syncEarlierEntry makes the name of an existing directory durable, in case an interrupted run has created it. No run
+// can have done so in a parent that this user cannot open. Nor has it left anything to sync on a file system without
+// fsync, such as a squashfs in which the volume is mounted.
+func syncEarlierEntry(fsys disk.FS, dir string) error {
+	err := fsys.SyncDir(disk.Parent(dir))
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) {
+		return nil
+	}
+	return err
 }
 
 // Lock keeps other processes out of a directory: a running node, which locks LockFile, and a run of format, which does
@@ -83,11 +95,12 @@ func LockBesideNode(fsys disk.FS, dir string) (release func(), failed *metaprops
 //     durable.
 //  3. The power fails. Without Settle, the file would be lost.
 func Settle(fsys disk.FS, dir string) *metaprops.DirError {
-	for _, parent := range []string{dir, disk.Parent(dir)} {
-		// A directory that this user cannot open was not created by an earlier run.
-		if err := fsys.SyncDir(parent); err != nil && !errors.Is(err, fs.ErrPermission) {
-			return &metaprops.DirError{Op: "sync", Path: parent, Err: err}
-		}
+	// A directory that this user cannot open was not written by an earlier run.
+	if err := fsys.SyncDir(dir); err != nil && !errors.Is(err, fs.ErrPermission) {
+		return &metaprops.DirError{Op: "sync", Path: dir, Err: err}
+	}
+	if err := syncEarlierEntry(fsys, dir); err != nil {
+		return &metaprops.DirError{Op: "sync", Path: disk.Parent(dir), Err: err}
 	}
 	return nil
 }
