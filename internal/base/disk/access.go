@@ -7,9 +7,8 @@ import (
 )
 
 func (osFS) Access(name string) error {
-	// The slash makes the call fail if name is not a directory. AT_EACCESS checks the effective user, as every other call
-	// does.
-	err := unix.Faccessat(unix.AT_FDCWD, name+"/", unix.R_OK|unix.W_OK|unix.X_OK, unix.AT_EACCESS)
+	// The slash makes the call fail if name is not a directory.
+	err := effectiveAccess(name+"/", unix.R_OK|unix.W_OK|unix.X_OK)
 	if err == nil {
 		return nil
 	}
