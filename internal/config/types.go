@@ -54,6 +54,8 @@ func (c *Config) whoRefuses(key string) string {
 	switch {
 	case first == 0:
 		return "Kafka does not start with that"
+	case first == len(releases): // the tables have only the types of older releases, and not their other rules
+		return "Kafka " + features.NewestRelease().String() + " does not start with that, and older releases may not either"
 	case first < len(releases)-1:
 		return "Kafka " + releases[first].String() + " and newer do not start with that"
 	}
