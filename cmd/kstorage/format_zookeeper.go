@@ -39,9 +39,9 @@ func (s *session) checkIDOfBrokers(
 	p := conf.RefuseNewCluster(options.LocalHostName)
 	refusal, isRefused := errors.AsType[*format.Refusal](planErr)
 	switch {
-	case isRefused && refusal.Rule == format.ServerNeedsClusterID:
+	case isRefused && (refusal.Rule == format.ServerNeedsClusterID || refusal.Rule == format.ClusterIDRequired):
 		return p
-	case planErr == nil && len(plan.Format) > 0:
+	case planErr == nil && len(plan.Format) > 0 && plan.ClusterID == "":
 		s.Warn(p.What + "; " + strings.ReplaceAll(p.Fix, "\n", "; "))
 	}
 	return nil
