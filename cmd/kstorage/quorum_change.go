@@ -45,6 +45,28 @@ func (o *quorumOptions) newControllerConfig() (*cli.ConfigOptions, error) {
 	return &named, nil
 }
 
+// readNewController reads the configuration of the controller to add. With given addresses, it need not say how the
+// controller reaches the quorum.
+func (s *session) readNewController(o *quorumOptions) (*config.Config, error) {
+	named, err := o.newControllerConfig()
+	if err != nil {
+		return nil, err
+	}
+	if !o.HasBootstrap() {
+		return s.NodeConfig(named)
+	}
+	in, err := s.ConfigInput(named)
+	if err != nil {
+		return nil, err
+	}
+	conf, err := config.ParseVoter(in, s.Env)
+	if err != nil {
+		return nil, err
+	}
+	s.WarnAll(conf.Warnings)
+	return conf, nil
+}
+
 // clusterToJoin returns the cluster of a new controller. Given addresses may be those of any listener, so they do not
 // get the controller's credentials.
 func (s *session) clusterToJoin(o *quorumOptions, conf *config.Config) (*client.Cluster, error) {
@@ -57,11 +79,7 @@ func (s *session) clusterToJoin(o *quorumOptions, conf *config.Config) (*client.
 }
 
 func (s *session) addController(ctx context.Context, o *quorumOptions) error {
-	named, err := o.newControllerConfig()
-	if err != nil {
-		return err
-	}
-	conf, err := s.NodeConfig(named)
+	conf, err := s.readNewController(o)
 	if err != nil {
 		return err
 	}

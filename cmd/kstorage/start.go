@@ -165,7 +165,7 @@ func (s *session) runNode(
 			return err
 		}
 	}
-	page, access, err := o.statusPage()
+	page, access, err := o.statusPage(s.OptionFiles)
 	if err != nil {
 		return err
 	}

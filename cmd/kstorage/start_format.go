@@ -74,7 +74,7 @@ func (s *session) startAuto(
 	if _, err := node.CheckSettings(conf, s.LocalHostName); err != nil {
 		return err
 	}
-	page, access, err := o.statusPage()
+	page, access, err := o.statusPage(s.OptionFiles)
 	if err != nil {
 		return err
 	}

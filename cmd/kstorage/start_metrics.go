@@ -19,9 +19,9 @@ type metricsOptions struct {
 }
 
 // statusPage returns the listener of the status server and its access rules. Both are nil without --metrics-listen.
-func (o *metricsOptions) statusPage() (net.Listener, *monitor.Access, error) {
+func (o *metricsOptions) statusPage(read textfile.RawReader) (net.Listener, *monitor.Access, error) {
 	address := o.metricsListen.Value
-	access, err := o.statusAccess()
+	access, err := o.statusAccess(read)
 	if err != nil || address == "" {
 		return nil, nil, err
 	}
@@ -48,7 +48,7 @@ func (o *metricsOptions) addressError(err error) error {
 }
 
 // statusAccess checks the options for metrics without binding the address. It returns nil without --metrics-config.
-func (o *metricsOptions) statusAccess() (*monitor.Access, error) {
+func (o *metricsOptions) statusAccess(read textfile.RawReader) (*monitor.Access, error) {
 	listen := o.metricsListen.Value
 	file := o.metricsConfig.Value
 	address, err := net.ResolveTCPAddr("tcp", listen)
@@ -64,7 +64,7 @@ func (o *metricsOptions) statusAccess() (*monitor.Access, error) {
 			Fix:   "pass --metrics-listen too, for example --metrics-listen localhost:9404",
 		}
 	}
-	text, err := textfile.Read(file)
+	text, err := read.Text(file)
 	if err != nil {
 		return nil, &problem.Problem{
 			What:  "cannot read the access settings for the metrics",

@@ -19,6 +19,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"kstorage/internal/base/shell"
+	"kstorage/internal/base/textfile"
 )
 
 // Own is the category of the commands and options that Kafka's tools do not have. A prefix matches these only if none
@@ -69,6 +70,8 @@ type Session struct {
 	Program   string // the name in messages: that of the program, or of Kafka's tool if it was called so
 	JSONLines bool   // a JSON document is one line, because it is part of a log
 
+	OptionFiles textfile.RawReader // reads the files that the options name, each only once
+
 	connection shell.Target // the options that name the cluster, once the command has a client of it
 
 	isKafkaCommand bool // one of Kafka's tools has the command
@@ -79,7 +82,7 @@ type Session struct {
 
 // NewSession returns a session whose arguments are not known yet.
 func NewSession(world World, program string) *Session {
-	return &Session{World: world, Program: calledAs(world.CalledAs, program)}
+	return &Session{World: world, Program: calledAs(world.CalledAs, program), OptionFiles: textfile.Once()}
 }
 
 // Run executes the command that argv names and returns the exit code.

@@ -194,7 +194,7 @@ func (s *Session) complete(o *ClusterOptions, version string, options *client.Op
 
 // readSettings reads the file of --command-config, and prints its warnings.
 func (s *Session) readSettings(path string) (client.Settings, error) {
-	settings, unknown, err := client.ReadSettings(path)
+	settings, unknown, err := client.ReadSettings(path, s.OptionFiles)
 	if settings.OfServer && s.Command != "quorum" { // its add-controller takes such a file
 		s.Warn(path + " is the configuration of a server. " +
 			"Pass it with --config, or give the client a file of its own, with security.protocol and its other settings")

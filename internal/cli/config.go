@@ -43,7 +43,7 @@ func (o *ConfigOptions) HasConfig() bool { return o.ConfigFile.IsSet() || o.Conf
 // ConfigInput reads the configuration file, if there is one, and adds the variables and the overrides.
 func (s *Session) ConfigInput(o *ConfigOptions) (in config.Input, err error) {
 	if o.ConfigFile.IsSet() {
-		in, err = config.ReadInput(o.ConfigFile.Value)
+		in, err = config.ReadInput(o.ConfigFile.Value, s.OptionFiles)
 		if err != nil {
 			return in, unreadable(o.ConfigFile, err)
 		}

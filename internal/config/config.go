@@ -89,6 +89,19 @@ func newLoader(in Input, env func(string) (string, bool)) *loader {
 
 // parseText is ParsePartly with text in place of the input's content.
 func parseText(in Input, text []byte, env func(string) (string, bool)) (*Config, error) {
+	l, err := loadText(in, text, env)
+	if err != nil {
+		return nil, err
+	}
+	c, err := l.finish()
+	if err != nil {
+		return l.withoutInvalid(newLoader(in, env)), err
+	}
+	return c, nil
+}
+
+// loadText returns a loader with the resolved properties of an input, with text in place of its content.
+func loadText(in Input, text []byte, env func(string) (string, bool)) (*loader, error) {
 	l := newLoader(in, env)
 	lines, err := javaprops.Parse(text)
 	if syntax, ok := errors.AsType[*javaprops.SyntaxError](err); ok {
@@ -100,11 +113,7 @@ func parseText(in Input, text []byte, env func(string) (string, bool)) (*Config,
 		return nil, err
 	}
 	l.resolve(env)
-	c, err := l.finish()
-	if err != nil {
-		return l.withoutInvalid(newLoader(in, env)), err
-	}
-	return c, nil
+	return l, nil
 }
 
 // finish checks and interprets the resolved properties.

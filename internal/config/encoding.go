@@ -27,17 +27,22 @@ func Parse(in Input, env func(string) (string, bool)) (*Config, error) {
 // ParsePartly is like Parse, for a caller that looks for further problems. With an error it returns the configuration
 // without the invalid settings, or nil if the rest does not describe the node.
 func ParsePartly(in Input, env func(string) (string, bool)) (*Config, error) {
+	return parseDecoded(in, func(text []byte) (*Config, error) { return parseText(in, text, env) })
+}
+
+// parseDecoded passes the text of the input's file to parse.
+func parseDecoded(in Input, parse func(text []byte) (*Config, error)) (*Config, error) {
 	text, encoding, err := textfile.Decode(in.Content)
 	if err != nil {
 		return nil, &problem.Problem{What: "cannot read the configuration: " + err.Error(), Where: in.File}
 	}
-	c, err := parseText(in, text, env)
+	c, err := parse(text)
 	if err != nil || encoding == textfile.Plain {
 		return c, err
 	}
 	warning := fmt.Sprintf("%s is in %s, which Kafka misreads; save it as UTF-8 without a byte order mark",
 		c.File, encoding)
-	if literal, err := parseText(in, in.Content, env); err == nil {
+	if literal, err := parse(in.Content); err == nil {
 		if dir := abandonedDir(literal, c); dir != "" {
 			c, warning = literal, fmt.Sprintf("%s: the line that begins with a byte order mark is ignored, as in Kafka, "+
 				"because this node is formatted in %s; remove the line", c.File, dir)

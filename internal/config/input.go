@@ -32,7 +32,7 @@ const (
 
 // Load reads and parses a file with overrides. Errors are those of ReadInput and Parse.
 func Load(path string, env func(string) (string, bool), overrides ...string) (*Config, error) {
-	in, err := ReadInput(path)
+	in, err := ReadInput(path, textfile.ReadRaw)
 	if err != nil {
 		return nil, err
 	}
@@ -41,8 +41,8 @@ func Load(path string, env func(string) (string, bool), overrides ...string) (*C
 }
 
 // ReadInput reads a configuration file. The error is a *problem.Problem with the cause in Err.
-func ReadInput(path string) (Input, error) {
-	content, err := textfile.ReadRaw(path)
+func ReadInput(path string, read textfile.RawReader) (Input, error) {
+	content, err := read(path)
 	if err != nil {
 		p := &problem.Problem{What: "cannot read the configuration: " + disk.Reason(err), Where: path, Err: err,
 			Fix: "pass the file that the node is started with"}

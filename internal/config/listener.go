@@ -158,7 +158,7 @@ func (l *loader) parseListeners(key string) []Listener {
 			l.fail(key, err.Error(), "write NAME://HOST:PORT, for example PLAINTEXT://localhost:9092")
 			continue
 		}
-		if _, ok := l.Protocols[listener.Name]; !ok {
+		if _, ok := l.Protocols[listener.Name]; !ok && l.Protocols != nil { // ParseVoter reads no protocols
 			l.fail(key, fmt.Sprintf("listener %q has no security protocol", listener.Name),
 				fmt.Sprintf("add %s:%s (or another protocol) to listener.security.protocol.map", listener.Name, plaintext))
 		}

@@ -39,8 +39,30 @@ const (
 const byteOrderMark = "\uFEFF"
 
 // Read returns the decoded content of a file or pipe. Errors are those of ReadRaw and Decode.
-func Read(path string) ([]byte, error) {
-	raw, err := ReadRaw(path)
+func Read(path string) ([]byte, error) { return RawReader(ReadRaw).Text(path) }
+
+// RawReader is ReadRaw, or the result of Once.
+type RawReader func(path string) ([]byte, error)
+
+// Once returns a reader that reads each path only once, because a pipe would be empty the second time. The reader is
+// for one goroutine, which must not change the bytes.
+func Once() RawReader {
+	contents := map[string][]byte{}
+	return func(path string) ([]byte, error) {
+		if raw, wasRead := contents[path]; wasRead {
+			return raw, nil
+		}
+		raw, err := ReadRaw(path)
+		if err == nil {
+			contents[path] = raw
+		}
+		return raw, err
+	}
+}
+
+// Text is Read with this reader.
+func (read RawReader) Text(path string) ([]byte, error) {
+	raw, err := read(path)
 	if err != nil {
 		return nil, err
 	}

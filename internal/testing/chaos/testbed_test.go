@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
@@ -171,7 +172,7 @@ func (c *testbed) secure(dir string) []string {
 		"security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "sasl.jaas.config="+jaas+";")
 	c.config = filepath.Join(dir, "client.properties")
 	must(c.t, os.WriteFile(c.config, []byte(strings.Join(client, "\n")), 0o600))
-	settings, _, err := clients.ReadSettings(c.config)
+	settings, _, err := clients.ReadSettings(c.config, textfile.ReadRaw)
 	must(c.t, err)
 	c.dial = wire.Secure(settings.Security, wire.Self{ClientID: "test"}, nil)
 	return append(stores,

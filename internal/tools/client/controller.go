@@ -48,8 +48,8 @@ func AwaitFormat(ctx context.Context, conf *config.Config, timeout time.Duration
 // ReadController reads what Voters.Add needs to know about a controller on this machine. localHostName returns the
 // host that it advertises if its configuration has none.
 //
-// Unlike Kafka: its tool reads five keys only. Here the server must be able to start with the file, node.id must match
-// meta.properties, and a listener without a host gets the host that the server advertises, not localhost.
+// Unlike Kafka: node.id must match meta.properties, and a listener without a host gets the host that the server
+// advertises, not localhost.
 func ReadController(conf *config.Config, localHostName func() string) (v Controller, err error) {
 	if !conf.IsController {
 		return v, &problem.Problem{

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/base/textfile"
 )
 
 // withoutUsers returns a controller that refuses every SASL user.
@@ -39,7 +41,7 @@ func TestRefusedUserIsAwaited(t *testing.T) {
 		text := "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=" + test.mechanism +
 			"\nsasl.jaas.config=org.apache.kafka.common.security." + test.module + ` required username="u" password="p";`
 		writeErr := os.WriteFile(file, []byte(text), 0o600)
-		settings, _, readErr := ReadSettings(file)
+		settings, _, readErr := ReadSettings(file, textfile.ReadRaw)
 		if err := errors.Join(writeErr, readErr); err != nil {
 			t.Fatal(err)
 		}

@@ -52,8 +52,8 @@ func DefaultSettings() Settings {
 // ReadSettings reads a properties file. If it is for a client, unknown has the keys that no client of Kafka has. It
 // fails if the file, or one that it names, cannot be read, if a value is invalid, or if a setting that protects
 // something is not supported.
-func ReadSettings(path string) (s Settings, unknown []string, err error) {
-	b, err := textfile.Read(path)
+func ReadSettings(path string, read textfile.RawReader) (s Settings, unknown []string, err error) {
+	b, err := read.Text(path)
 	if err != nil {
 		return s, nil, &problem.Problem{
 			What:  "cannot read the client's configuration",

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/textfile"
 )
 
 func TestSettings(t *testing.T) {
@@ -60,7 +61,7 @@ func TestSettings(t *testing.T) {
 			t.Errorf("%s: %+v, %q, %v; expected %+v, %q", reason, s, unknown, err, want, test.unknown)
 		}
 	}
-	if _, _, err := ReadSettings(filepath.Join(t.TempDir(), "none")); err == nil ||
+	if _, _, err := ReadSettings(filepath.Join(t.TempDir(), "none"), textfile.ReadRaw); err == nil ||
 		!strings.Contains(err.Error(), "no such file") {
 		t.Error(err)
 	}
@@ -157,7 +158,7 @@ func TestFilesOfClients(t *testing.T) {
 		"ssl_pem_files":     {encrypted: true},
 		"ssl_pem_inline":    {encrypted: true, certificate: true},
 	} {
-		s, unknown, err := ReadSettings(filepath.Join("testdata", "settings", file+".properties"))
+		s, unknown, err := ReadSettings(filepath.Join("testdata", "settings", file+".properties"), textfile.ReadRaw)
 		if err != nil || len(unknown) > 0 || s.ClientID != want.clientID {
 			t.Errorf("%s: %v, unknown %q, client.id %q", file, err, unknown, s.ClientID)
 		}
