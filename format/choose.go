@@ -3,6 +3,7 @@ package format
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
@@ -85,17 +86,31 @@ func (p *planner) bootstrapsQuorum() bool {
 // refuseUnusable decides whether unusable directories stop the run. On a formatted node, an unusable data directory is
 // a failed disk, and is skipped. The node does not start without its metadata directory, though. Unlike Kafka, a first
 // format needs all directories: the node would miss a skipped one when it starts.
+//
+// Kafka takes only a directory that it cannot read for a failed disk. It stops at one without meta.properties.
 func (p *planner) refuseUnusable(nodeFormatted bool) error {
 	if !nodeFormatted && len(p.Skipped) == len(p.dirs) && len(p.ensemble.In(metaprops.Failed)) == len(p.dirs) {
 		return &UnusableError{p.Skipped}
 	}
 	var errs []error
 	for _, d := range p.Skipped {
-		if !nodeFormatted || d.Dir == p.options.MetadataLogDir {
+		stopsKafka := p.lacksProperties(d.Dir) && p.runsKafka()
+		if !nodeFormatted || d.Dir == p.options.MetadataLogDir || stopsKafka {
 			errs = append(errs, d)
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// lacksProperties reports whether a directory is known to have no meta.properties.
+func (p *planner) lacksProperties(dir string) bool {
+	return slices.ContainsFunc(p.ensemble.In(metaprops.Empty), func(d metaprops.Dir) bool { return d.Path == dir })
+}
+
+// runsKafka reports whether the caller or the files show that the server is Kafka. Only Kafka stores partitions.
+func (p *planner) runsKafka() bool {
+	expected := p.options.Kafka
+	return expected >= KafkaLikely || (expected == KafkaPossible && hasPartitions(p.disk, p.ensemble))
 }
 
 // refuseEmpty refuses a directory without meta.properties if formatting it would do harm.

@@ -102,7 +102,7 @@ type Options struct {
 	// Rewrite, with IgnoreFormatted, replaces bootstrap metadata that is too new for Server, on a node that has never
 	// run. New refuses such a node if that would not help. Without Rewrite, it only warns.
 	Rewrite bool
-	// Kafka decides what New does about files that no release of Kafka reads.
+	// Kafka decides what New does about files and directories with which no release of Kafka starts.
 	Kafka KafkaExpectation
 	// KafkaAssumed says that nothing names Kafka as the server, so that KafkaPossible is only the caller's default. A node
 	// that has run at features.KIP1262 then gets no warning, because its server is kstorage.

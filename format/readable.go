@@ -20,6 +20,9 @@ import (
 // KafkaExpectation is how sure the caller is that Apache Kafka, and not kstorage, will start on the files. No release
 // of Kafka reads a meta.properties of version 2, or a ClusterIdRecord. The expectation decides what New does if the
 // node would have either after Apply.
+//
+// Kafka also stops at a data directory without meta.properties. If New cannot format such a directory, it returns a
+// *DirError from KafkaLikely on, and with KafkaPossible if the node has partitions. Otherwise it skips the directory.
 type KafkaExpectation int
 
 // The expectations, in ascending order.

@@ -202,3 +202,34 @@ func TestLocked(t *testing.T) {
 		}
 	}
 }
+
+// Kafka stops at a data directory without meta.properties, but takes one that it cannot read for a failed disk.
+func TestUnusableDirectoryForKafka(t *testing.T) {
+	for _, c := range []struct {
+		kafka   KafkaExpectation
+		entry   string // in the formatted directory
+		refuses bool
+	}{
+		{KafkaUnexpected, "orders-0/", false},
+		{KafkaPossible, "meta.properties.bak-20261229", false},
+		{KafkaPossible, "orders-0/", true},
+		{KafkaLikely, "notes", true},
+		{KafkaCertain, "notes", true},
+	} {
+		d := diskWith(t, map[string]string{"/d1/meta.properties": v1, "/d1/" + c.entry: "", "/d2/": ""})
+		o := nodeOptions("/d1", "/d2")
+		o.IgnoreFormatted = true
+		o.Kafka = c.kafka
+		const warning = "Kafka would not start"
+
+		p, err := newPlan(o, brokenDisk{d, map[string]error{"Access /d2": syscall.EROFS}})
+		warns := err == nil && strings.Contains(p.Warnings[0], warning)
+		if isA[*DirError](err) != c.refuses || warns == c.refuses {
+			t.Errorf("%+v, empty: %+v, %v", c, p, err)
+		}
+		p, err = newPlan(o, brokenDisk{d, map[string]error{"ReadFile /d2/meta.properties": syscall.EIO}})
+		if err != nil || len(p.Skipped) != 1 || strings.Contains(p.Warnings[0], warning) {
+			t.Errorf("%+v, unreadable: %+v, %v", c, p, err)
+		}
+	}
+}

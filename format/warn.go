@@ -17,7 +17,11 @@ import (
 // warn reports what works, but perhaps not as intended.
 func (p *planner) warn() {
 	for _, d := range p.Skipped {
-		p.warning("%v; the directory is skipped, like a failed disk", d)
+		text := d.Error() + "; the directory is skipped, like a failed disk"
+		if p.lacksProperties(d.Dir) {
+			text += ". Kafka would not start, because the directory has no meta.properties"
+		}
+		p.warning("%s", text)
 	}
 	if (len(p.Format) > 0 || len(p.Identified) > 0) && p.ClusterID != p.known {
 		p.warnClusterID()

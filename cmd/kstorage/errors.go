@@ -54,6 +54,7 @@ func (s *session) explainOne(err error) error {
 		}
 		p.Where = strings.Join(unusable, "; ")
 	case *format.DirError:
+		p.Err = e
 		switch {
 		case errors.Is(e, disk.ErrLocked):
 			p.Fix = "stop the node that uses this directory, or wait for the other command to end"

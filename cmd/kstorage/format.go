@@ -12,6 +12,7 @@ import (
 	"kstorage/format"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
+	"kstorage/internal/tools/autoformat"
 	"kstorage/internal/tools/installed"
 )
 
@@ -158,8 +159,18 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 		return err
 	}
 	if o.auto.On {
-		return s.formatAuto(ctx, o, conf, options, found, saveConfig)
+		err = s.formatAuto(ctx, o, conf, options, found, saveConfig)
+	} else {
+		err = s.formatPlain(ctx, o, conf, options, found, saveConfig)
 	}
+	return autoformat.ExplainUnusable(autoformat.Options{Config: conf, Format: options, Root: s.Root}, err)
+}
+
+// formatPlain is format without --auto. It has the arguments of formatAuto.
+func (s *session) formatPlain(
+	ctx context.Context, o *formatOptions, conf *config.Config, options format.Options, found *installed.Kafka,
+	saveConfig func() error,
+) (err error) {
 	unusedRelease := ""
 	if o.fromQuorum.On { // the cluster's level decides the files
 		options, err = s.completeFromQuorum(ctx, o, conf, options)

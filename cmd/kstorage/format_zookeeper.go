@@ -54,5 +54,6 @@ func withoutFix(err error) error {
 	}
 	bare := *p
 	bare.Fix = ""
+	bare.Err = nil // so that no caller derives another fix from it
 	return &bare
 }

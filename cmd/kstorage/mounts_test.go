@@ -52,3 +52,21 @@ func TestUnmountedVolume(t *testing.T) {
 		}
 	}
 }
+
+// After a chown, plain format would format the mount point.
+func TestNoChownForUnmountedVolume(t *testing.T) {
+	first := t.TempDir()
+	point := t.TempDir()
+	root := withUnmountedVolume(point)
+	const command = "format -s -g -t K1hPz5rNQ3ODiMrn4pLjMA --kafka-version 4.4"
+	if exit, output := runController(root, command, first); exit != 0 {
+		t.Fatal(output)
+	}
+	must(t, os.Chmod(point, 0o555))
+	for _, dirs := range [][]string{{first, point}, {first, point + "/log"}, {point, first}, {point}} {
+		exit, output := runController(root, command, dirs...)
+		if exit != 1 || !strings.Contains(output, "fix:   run: mount ") || strings.Contains(output, "chown") {
+			t.Errorf("%q: exit code %d:\n%s", dirs, exit, output)
+		}
+	}
+}

@@ -43,12 +43,17 @@ func Parent(path string) string {
 	return parent
 }
 
-// ChownFix says how the effective user can get permission for the directory dir. On a new volume, dir does not exist
-// yet. Its parent stays as it is, because that may be a directory of the system, such as /var/lib.
+// ChownFix says how the effective user can get permission for the directory dir.
 func ChownFix(dir string) string {
-	return fmt.Sprintf("run the command as the server's user. If this is that user, "+
-		"check that the disk is mounted, and that this user may enter the parent directories. "+
-		"Then run as root: %v && %v", shell.Program("mkdir", "-p", forRoot(dir)), Chown(strconv.Itoa(os.Geteuid()), dir))
+	return "run the command as the server's user. If this is that user, " +
+		"check that the disk is mounted, and that this user may enter the parent directories. " +
+		"Then run as root: " + TakeDirectory(dir)
+}
+
+// TakeDirectory returns the commands with which root gives dir to the effective user. On a new volume, dir does not
+// exist yet. Its parent stays as it is, because that may be a directory of the system, such as /var/lib.
+func TakeDirectory(dir string) string {
+	return fmt.Sprintf("%v && %v", shell.Program("mkdir", "-p", forRoot(dir)), Chown(strconv.Itoa(os.Geteuid()), dir))
 }
 
 // Chown returns the command with which root gives a directory and its contents to an owner.

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"kstorage/internal/base/disk"
-	"kstorage/internal/base/shell"
 	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
 )
@@ -20,14 +19,7 @@ const acceptedName = "auto-format.accepted"
 
 // acceptCommand returns the command with which the node starts although it has lost replicas.
 func (n *node) acceptCommand() string {
-	command := shell.Kstorage("format", "--auto").With(n.Config.Arguments...)
-	if n.Format.ClusterID != nil {
-		command = command.WithOption("--cluster-id", *n.Format.ClusterID)
-	}
-	if n.Format.Server != nil && !n.Kstorage {
-		command = command.With("--kafka-version", n.Format.Server.String())
-	}
-	return command.With("--accept-lost-replicas").String()
+	return n.command().With("--accept-lost-replicas").String()
 }
 
 // accept formats the new data directories of a formatted broker without asking the leader.

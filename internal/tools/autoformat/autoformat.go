@@ -42,6 +42,7 @@ import (
 	"kstorage/format"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/storage/storedlog"
@@ -77,6 +78,18 @@ type Options struct {
 	// These only explain a wait. With Dial, nil stands for a machine that does not know.
 	Resolve   func(ctx context.Context, network, host string) ([]netip.Addr, error) // as net.Resolver.LookupNetIP
 	Addresses func() ([]net.Addr, error)                                            // as net.InterfaceAddrs
+}
+
+// command returns the call of format --auto for the node.
+func (o Options) command() shell.Command {
+	command := shell.Kstorage("format", "--auto").With(o.Config.Arguments...)
+	if o.Format.ClusterID != nil {
+		command = command.WithOption("--cluster-id", *o.Format.ClusterID)
+	}
+	if o.Format.Server != nil && !o.Kstorage {
+		command = command.With("--kafka-version", o.Format.Server.String())
+	}
+	return command
 }
 
 // Outcome is what a run has done, or what a dry run would do.

@@ -21,14 +21,19 @@ type mountTable struct {
 	mounted  evidence.Value[[]string]
 }
 
+// readMountTable takes root as Options has it.
+func readMountTable(root fs.FS) mountTable {
+	if root == nil {
+		return mountTable{expected: evidence.Of[[]string](nil)}
+	}
+	return mountTable{expected: readFstab(root), mounted: readMountinfo(root)}
+}
+
 // checkMounts refuses to format a directory on a volume that is not mounted: the files would be on the disk below, and
-// the volume would hide them when it returns. It only warns of a formatted directory there. root is as in Options.
+// the volume would hide them when it returns. It only warns of a formatted directory there.
 // The caller has read the directories, which has triggered their automounts.
 func checkMounts(root fs.FS, dirs directories) (warnings []string, err error) {
-	if root == nil {
-		return nil, nil
-	}
-	table := mountTable{expected: readFstab(root), mounted: readMountinfo(root)}
+	table := readMountTable(root)
 	var errs []error
 	for _, dir := range dirs.Dirs {
 		p := table.judge(dir.Path, realPath(dir.Path))
@@ -52,26 +57,32 @@ func (t mountTable) judge(dir, path string) *problem.Problem {
 		unknown.Fix = "let this user read /etc/fstab"
 		return unknown
 	}
-	point := deepestAbove(expected, path)
-	if point == "" {
-		return nil
-	}
-	mounted, known := t.mounted.Get()
-	if !known {
+	if deepestAbove(expected, path) != "" && t.mounted.IsUnknown() {
 		unknown.Where = t.mounted.Reason()
 		unknown.Fix = "mount /proc, and let this user read it"
 		return unknown
 	}
+	p := t.findUnmounted(dir, path)
+	if p != nil {
+		p.Fix += "\nin a systemd unit, set RequiresMountsFor=" + path + "\n" +
+			"if the volume is gone for good, remove its line from /etc/fstab, or the directory from log.dirs"
+	}
+	return p
+}
+
+// findUnmounted returns a problem only if the volume of a directory is known to be missing.
+func (t mountTable) findUnmounted(dir, path string) *problem.Problem {
+	expected, _ := t.expected.Get()
+	point := deepestAbove(expected, path)
+	mounted, known := t.mounted.Get()
 	// The directory may have a volume of its own further down, as in a container whose image has an fstab.
-	if len(deepestAbove(mounted, path)) >= len(point) {
+	if !known || len(deepestAbove(mounted, path)) >= len(point) {
 		return nil
 	}
 	return &problem.Problem{
 		What:  "the volume of " + dir + " is not mounted",
 		Where: "/etc/fstab has the mount point " + point,
-		Fix: "run: " + shell.Program("mount", point).String() + "\n" +
-			"in a systemd unit, set RequiresMountsFor=" + path + "\n" +
-			"if the volume is gone for good, remove its line from /etc/fstab, or the directory from log.dirs",
+		Fix:   "run: " + shell.Program("mount", point).String(),
 	}
 }
 

@@ -2,6 +2,7 @@ package autoformat
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 
 	"kstorage/format"
@@ -43,7 +44,16 @@ func (n *node) addOptions() format.Options {
 func (n *node) preview() (*format.Plan, error) {
 	o := n.addOptions()
 	o.Kafka = format.KafkaUnexpected
-	return n.plan(o)
+	plan, err := n.plan(o)
+	if err != nil || len(plan.Skipped) == 0 {
+		return plan, err
+	}
+	// If a skipped directory will stop the run, the broker must not first wait, or give up its clean shutdown.
+	_, err = n.plan(n.addOptions())
+	if _, isUnusable := errors.AsType[*format.DirError](err); isUnusable {
+		return nil, err
+	}
+	return plan, nil
 }
 
 func (n *node) addDirectories() (Result, error) {
