@@ -16,108 +16,132 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/features"
-	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/testing/cluster"
-	"kstorage/metaprops"
 )
 
-// A cluster of 200,000 partitions, in which each broker has 5,000 replicas.
-const (
-	autoBrokers            = 120
-	autoTopics             = 20_000
-	autoPartitionsPerTopic = 10
-	autoACLs               = 50_000
-	autoNodeID             = 60
-)
+const autoNodeID = firstBroker + 60
 
 // measureAuto measures the memory that the init container of a formatted broker needs. No node runs.
 func measureAuto(l *lab) ([]*figure, error) {
-	most := &figure{name: "peak memory of `format --auto`, 200,000 partitions", unit: "MiB", limit: 100}
-	data := filepath.Join(l.scratch, "auto")
-	defer os.RemoveAll(data)
-	config := data + ".properties"
-	err := cluster.WriteProperties(config, "process.roles=broker", fmt.Sprint("node.id=", autoNodeID), "log.dirs="+data,
-		"listeners=PLAINTEXT://"+cluster.FreshAddress(), "controller.listener.names=CONTROLLER",
-		"controller.quorum.bootstrap.servers="+cluster.FreshAddress())
-	if err != nil {
-		return nil, err
-	}
-	if out, err := exec.Command(l.kstorage, "format", "-c", config, "-t", clusterID).CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("format: %w\n%s", err, out)
-	}
-	if err := writeUsedBroker(data); err != nil {
-		return nil, err
-	}
-	for range sized(5, 1) {
-		cmd := exec.Command(l.kstorage, "format", "--auto", config, "--kafka-version", "4.4.0", "--timeout", "1m")
-		cmd.Stderr = os.Stderr
-		mib, err := peakOf(cmd)
-		if err != nil {
-			return nil, err
+	oneDisk := layout{brokers: largeLayout.brokers, disks: 1}
+	var all []*figure
+	for _, c := range []struct {
+		name     string
+		dataset  dataset
+		limitMiB float64
+	}{
+		{"`format --auto`", largeLayout.withPartitions(1_000_000), 128}, // the request in examples/kubernetes.yaml
+		{"the same, one disk", oneDisk.withPartitions(1_000_000), 128},
+		{"the same, one disk, 200,000 partitions", oneDisk.withPartitions(200_000), 64},
+	} {
+		f := &figure{name: c.name + ": memory", unit: "MiB", limit: c.limitMiB}
+		if err := l.checkUsedBroker(c.dataset, f); err != nil {
+			return all, err
 		}
-		most.add(ours, mib)
+		all = append(all, f)
 	}
-	return []*figure{most}, nil
+	return all, nil
 }
 
-// writeUsedBroker adds a snapshot, the replicas and their list to a formatted directory.
-func writeUsedBroker(data string) error {
-	own := metaprops.Load(nil, data, nil).Dirs[0].Properties.DirectoryID
-	records, replicas := autoCluster(uuid.UUID(own))
-	list := fmt.Appendf(nil, "0\n%d\n", len(replicas))
-	for _, name := range replicas {
-		list = fmt.Appendln(list, strings.Replace(name, "-", " ", 1), 0)
-	}
-	for _, name := range append(replicas, checkpoint.MetadataDir) {
-		if err := os.Mkdir(filepath.Join(data, name), 0o755); err != nil {
-			return err
-		}
-	}
-	encoded, err := values(records)
+func (l *lab) checkUsedBroker(d dataset, memory *figure) error {
+	root := filepath.Join(l.scratch, "auto")
+	defer os.RemoveAll(root)
+	dirs, err := writeUsedBroker(root, d)
 	if err != nil {
 		return err
 	}
-	id := snapshot.ID{EndOffset: int64(len(records)), Epoch: 1}
-	fill := func(w *snapshot.Writer) error { return w.Append(encoded...) }
-	return errors.Join(
-		os.WriteFile(filepath.Join(data, "replication-offset-checkpoint"), list, 0o644),
-		os.WriteFile(filepath.Join(data, "recovery-point-offset-checkpoint"), list, 0o644),
-		writeFile(filepath.Join(data, checkpoint.MetadataDir, id.String()), func(w io.Writer) error {
-			return snapshot.Write(w, snapshot.Header{LeaderEpoch: id.Epoch}, fill)
-		}),
-	)
+	for range sized(3, 1) {
+		mib, err := l.peakOfAuto(autoNodeID, dirs, cluster.FreshAddress())
+		if err != nil {
+			return err
+		}
+		memory.add(ours, mib)
+	}
+	return nil
 }
 
-// autoCluster returns the cluster's records, and the replicas of the broker whose directory has the id own.
-func autoCluster(own uuid.UUID) (records []record.Record, replicas []string) {
-	newID := func() uuid.UUID { return uuid.NewSHA1(uuid.Nil, fmt.Append(nil, len(records))) }
-	records = append(records, &record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(dumpVersion)})
-	var directories []uuid.UUID
-	for id := range int32(autoBrokers) {
-		directory := newID()
-		if id == autoNodeID {
-			directory = own
-		}
-		directories = append(directories, directory)
-		broker := metadata.Broker{ID: id, LogDirs: []uuid.UUID{directory}, CordonedLogDirs: []uuid.UUID{}}
-		records = append(records, broker.Record(dumpVersion))
+// peakOfAuto runs format --auto for a broker.
+func (l *lab) peakOfAuto(id int, dirs []string, controller string) (mib float64, err error) {
+	config := filepath.Join(l.scratch, "auto.properties")
+	err = cluster.WriteProperties(config, "process.roles=broker", fmt.Sprint("node.id=", id),
+		"log.dirs="+strings.Join(dirs, ","), "listeners=PLAINTEXT://"+cluster.FreshAddress(),
+		"controller.listener.names=CONTROLLER", "controller.quorum.bootstrap.servers="+controller)
+	if err != nil {
+		return 0, err
 	}
-	for t := range sized(autoTopics, 100) {
-		topic := &record.Topic{Name: fmt.Sprintf("team%03d.orders%d.v1", t%400, t), TopicID: newID()}
-		records = append(records, topic,
-			topicConfig(topic.Name, "retention.ms", "259200000"), topicConfig(topic.Name, "min.insync.replicas", "2"))
-		for id := range autoPartitionsPerTopic {
-			p := partition(topic.TopicID, id, t*autoPartitionsPerTopic+id, directories).(*record.Partition)
-			records = append(records, p)
-			if slices.Contains(p.Replicas, autoNodeID) {
-				replicas = append(replicas, fmt.Sprint(topic.Name, "-", id))
+	cmd := exec.Command(l.kstorage, "format", "--auto", config, "--kafka-version", "4.4.0", "--timeout", "1m")
+	cmd.Stderr = os.Stderr
+	return peakOf(cmd)
+}
+
+// writeUsedBroker writes the log directories of a broker that has run. The first one has a snapshot.
+func writeUsedBroker(root string, d dataset) (dirs []string, err error) {
+	replicas := replicasByDirectory(d)
+	for _, id := range d.directories(autoNodeID) {
+		dir := filepath.Join(root, id.String())
+		if err := writeUsedDirectory(dir, id, replicas[id]); err != nil {
+			return nil, err
+		}
+		dirs = append(dirs, dir)
+	}
+	level := &record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(dumpVersion)}
+	began, err := values([]record.Record{level})
+	if err != nil {
+		return nil, err
+	}
+	logDir := filepath.Join(dirs[0], checkpoint.MetadataDir)
+	if err := os.Mkdir(logDir, 0o755); err != nil {
+		return nil, err
+	}
+	id := snapshot.ID{EndOffset: 2 * manyRecords, Epoch: 1}
+	return dirs, writeFile(filepath.Join(logDir, id.String()), func(w io.Writer) error {
+		return writeCheckpoint(w, snapshot.Header{LeaderEpoch: id.Epoch}, began, d.requests(dumpVersion))
+	})
+}
+
+type replicaName struct {
+	topic     string
+	partition int32
+}
+
+// replicasByDirectory returns the replicas of the broker autoNodeID.
+func replicasByDirectory(d dataset) map[uuid.UUID][]replicaName {
+	replicas := map[uuid.UUID][]replicaName{}
+	var topic string
+	for records := range d.requests(dumpVersion) {
+		for _, r := range records {
+			switch r := r.(type) {
+			case *record.Topic:
+				topic = r.Name
+			case *record.Partition:
+				if at := slices.Index(r.Replicas, autoNodeID); at >= 0 {
+					directory := r.Directories[at]
+					replicas[directory] = append(replicas[directory], replicaName{topic, r.PartitionID})
+				}
 			}
 		}
 	}
-	for n := range sized(autoACLs, 100) {
-		records = append(records, acl(newID(), n))
+	return replicas
+}
+
+func writeUsedDirectory(dir string, id uuid.UUID, replicas []replicaName) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
 	}
-	return records, replicas
+	list := fmt.Appendf(nil, "0\n%d\n", len(replicas))
+	for _, r := range replicas {
+		list = fmt.Appendln(list, r.topic, r.partition, 0)
+		if err := os.Mkdir(filepath.Join(dir, fmt.Sprint(r.topic, "-", r.partition)), 0o755); err != nil {
+			return err
+		}
+	}
+	return errors.Join(
+		cluster.WriteProperties(filepath.Join(dir, "meta.properties"), "version=1", "cluster.id="+clusterID,
+			fmt.Sprint("node.id=", autoNodeID), "directory.id="+kafkaid.String(id)),
+		os.WriteFile(filepath.Join(dir, "replication-offset-checkpoint"), list, 0o644),
+		os.WriteFile(filepath.Join(dir, "recovery-point-offset-checkpoint"), list, 0o644),
+	)
 }

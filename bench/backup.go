@@ -14,7 +14,6 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/internal/kraft/raft"
-	"kstorage/internal/kraft/record"
 	"kstorage/internal/testing/cluster"
 )
 
@@ -33,12 +32,11 @@ func measureBackup(l *lab) ([]*figure, error) {
 	if err := l.build("kfeatures"); err != nil {
 		return nil, err
 	}
-	nodes, err := l.newCluster(ours, 1)
+	m, err := l.newMillion(largeLayout.withPartitions(backupPartitions))
 	if err != nil {
 		return nil, err
 	}
-	defer removeAll(nodes)
-	m := &million{lab: l, node: nodes[0]}
+	defer m.remove()
 	if err := m.fillForBackup(); err != nil {
 		return nil, err
 	}
@@ -48,34 +46,15 @@ func measureBackup(l *lab) ([]*figure, error) {
 			return nil, err
 		}
 	}
-	if saved, err := readContents(m.node.Path("backup")); err != nil || saved != m.contents {
-		return nil, errors.Join(err, fmt.Errorf("the backup has %+v, want %+v", saved, m.contents))
+	if saved, err := readContents(m.node.Path("backup")); err != nil || saved != m.contents() {
+		return nil, errors.Join(err, fmt.Errorf("the backup has %+v, want %+v", saved, m.contents()))
 	}
 	return all, m.surveyRounds(&all)
 }
 
 // fillForBackup leaves the controller with a log of the partitions, and its own snapshot of them.
 func (m *million) fillForBackup() error {
-	if err := errors.Join(m.node.Configure("broker.session.timeout.ms=3600000"), m.begin()); err != nil {
-		return err
-	}
-	m.contents = contents{}
-	_, err := m.appendRequests(m.began(), func(yield func([]record.Record) bool) {
-		left := manyBrokers + backupPartitions/partitionsPerTopic
-		for records := range manyRequests(m.version) {
-			for _, r := range records {
-				m.contents.add(r)
-				if r, ok := r.(*record.RegisterBroker); ok { // plan and --can-stop ask the brokers, and must not measure DNS
-					e := &r.Endpoints[0]
-					e.Host = unusedAddress().Addr().String()
-					e.Port = unusedAddress().Port()
-				}
-			}
-			if left--; !yield(records) || left == 0 {
-				return
-			}
-		}
-	})
+	_, err := m.appendLog(m.began())
 	if err := errors.Join(err, os.Rename(m.began(), m.data()), m.node.start()); err != nil {
 		return err
 	}
@@ -151,13 +130,13 @@ func (m *million) surveyRounds(all *figures) error {
 		if err != nil {
 			return err
 		}
-		for _, command := range []string{"kfeatures plan", "kstorage status --can-stop 7"} {
+		for _, command := range []string{"kfeatures plan", "kstorage status --can-stop 107"} {
 			words := strings.Fields(command)
 			seconds, mib, err := measure(words[0], words[1:]...)
 			if err != nil {
 				return err
 			}
-			name := strings.TrimSuffix(command, " 7") + ", 400,000 partitions"
+			name := strings.TrimSuffix(command, " 107") + ", 400,000 partitions"
 			f := figure{name: name, unit: "s", rivals: []rival{{ofBackup, 1}}}
 			all.add(ours, seconds, f)
 			all.add(ofBackup, backupSeconds, f)
@@ -186,12 +165,9 @@ func (m *million) fetchAsBrokers() (*observers, error) {
 		return nil, err
 	}
 	fetch.LastFetchedEpoch = fetch.Epoch
-	brokers := &observers{ended: make(chan error, manyBrokers), closing: make(chan struct{})}
-	for broker := range manyBrokers {
-		if broker == m.node.ID { // a combined node
-			continue
-		}
-		fetch.Replica = raft.ReplicaKey{NodeID: raft.NodeID(broker), DirectoryID: uuid.New()}
+	brokers := &observers{ended: make(chan error, m.dataset.brokers), closing: make(chan struct{})}
+	for _, b := range m.dataset.members() {
+		fetch.Replica = raft.ReplicaKey{NodeID: raft.NodeID(b.ID), DirectoryID: uuid.New()}
 		o := &observer{fetch: fetch}
 		brokers.all = append(brokers.all, o)
 		brokers.running.Go(func() { brokers.ended <- o.run(m.node.Address, brokers.closing) })

@@ -93,7 +93,7 @@ func alternateBuilds(all *figures, systems [2]system, fleets [2]*fleet) error {
 	for turn := range 2 * sized(baselineTurns, 1) {
 		i := turn % 2
 		topics, err := load.Run(orderOf(topicClients, baselineTurn), func(ctx context.Context, client int) error {
-			return createTopics(ctx, clients[i][client], 1, fmt.Sprint("topic-", created.Add(1)))
+			return createTopic(ctx, clients[i][client], 1, fmt.Sprint("topic-", created.Add(1)))
 		})
 		if err != nil {
 			return err

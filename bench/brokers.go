@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,18 +18,15 @@ import (
 	"kstorage/internal/kraft/wire"
 )
 
-const (
-	lightBrokers = 3
-	firstBroker  = 101 // its node id
-
-	heartbeatInterval = 10 * time.Millisecond // brokers send one every two seconds; this finds each stall
-)
+// heartbeatGap is the time between two heartbeats of a whole fleet. It is short enough to find each stall.
+const heartbeatGap = 3 * time.Millisecond
 
 // lightBroker is a broker as a controller sees it: it registers and sends heartbeats. It serves no clients.
 type lightBroker struct {
-	id     int32
-	epoch  int64
-	client *wire.Client
+	id         int32
+	epoch      int64
+	client     *wire.Client
+	partitions []*partition // of which it has a replica
 
 	mu      sync.Mutex    // held while a heartbeat is under way
 	silent  bool          // it sends no heartbeats for now
@@ -40,6 +38,8 @@ type lightBroker struct {
 
 // fleet is the brokers of a cluster.
 type fleet struct {
+	layout  layout
+	placer  *placer
 	leader  *node
 	client  *wire.Client
 	brokers []*lightBroker
@@ -47,24 +47,24 @@ type fleet struct {
 	stop    context.CancelFunc
 }
 
-// startFleet registers a few brokers with the leader, and waits until they can lead partitions.
-func startFleet(leader *node) (*fleet, error) {
-	return startFleetOf(leader, lightBrokers, heartbeatInterval)
+// startFleet registers brokers with the leader, and waits until they can lead partitions.
+func startFleet(leader *node, l layout) (*fleet, error) {
+	return startFleetOf(leader, l, time.Duration(l.brokers)*heartbeatGap)
 }
 
-// startFleetOf is startFleet for count brokers that each send a heartbeat in each interval.
-func startFleetOf(leader *node, count int, interval time.Duration) (*fleet, error) {
+// startFleetOf is startFleet for brokers that each send a heartbeat in each interval.
+func startFleetOf(leader *node, l layout, interval time.Duration) (*fleet, error) {
 	ctx, stop := context.WithCancel(context.Background())
-	f := &fleet{leader: leader, stop: stop}
+	f := &fleet{layout: l, placer: newPlacer(l), leader: leader, stop: stop}
 	f.client = f.newClient()
 	var registrations errgroup.Group
 	registrations.SetLimit(16)
-	for i := range count {
-		b := &lightBroker{id: int32(firstBroker + i), client: f.newClient()}
+	for _, member := range l.members() {
+		b := &lightBroker{id: member.ID, client: f.newClient()}
 		f.brokers = append(f.brokers, b)
 		registrations.Go(func() error {
 			return leader.until(func(ctx context.Context) (err error) {
-				b.epoch, err = register(ctx, b.client, b.id)
+				b.epoch, err = sendRegistration(ctx, b.client, f.registration(b.id))
 				return err
 			})
 		})
@@ -75,13 +75,32 @@ func startFleetOf(leader *node, count int, interval time.Duration) (*fleet, erro
 	}
 	for _, b := range f.brokers {
 		f.running.Go(func() { b.live(ctx, interval) })
-		time.Sleep(interval / time.Duration(count)) // real brokers do not beat in step
+		time.Sleep(interval / time.Duration(l.brokers)) // real brokers do not beat in step
 	}
 	if err := f.await(); err != nil {
 		f.close()
 		return nil, err
 	}
 	return f, nil
+}
+
+func (f *fleet) registration(broker int32) *kmsg.BrokerRegistrationRequest {
+	q := registration(broker)
+	q.Rack = new(rackOf(broker))
+	q.LogDirs = nil
+	for _, id := range f.layout.directories(broker) {
+		q.LogDirs = append(q.LogDirs, id)
+	}
+	return q
+}
+
+func (f *fleet) broker(id int32) *lightBroker { return f.brokers[id-firstBroker] }
+
+// firstRack returns the brokers of one rack. Together they have one replica of each partition.
+func (f *fleet) firstRack() []*lightBroker {
+	return slices.DeleteFunc(slices.Clone(f.brokers), func(b *lightBroker) bool {
+		return rackOf(b.id) != rackOf(firstBroker)
+	})
 }
 
 func (f *fleet) newClient() *wire.Client { return f.leader.newClient() }
@@ -176,29 +195,33 @@ func (f *fleet) slowest() (longest time.Duration, err error) {
 	return longest, err
 }
 
-// fence makes a broker ask to be fenced, as if its session had expired. The response comes when the new leaders of its
-// partitions are committed. Then the broker comes back. longest is the longest time for which another broker has
-// waited for a heartbeat response meanwhile.
-func (f *fleet) fence(b *lightBroker) (took, longest time.Duration, err error) {
-	b.silence(true)
+// fence makes brokers ask to be fenced, as if their sessions had expired. Each response comes when the new leaders of
+// that broker's partitions are committed. Then the brokers come back, but stay out of the ISRs. longest is the longest
+// time for which another broker has waited for a heartbeat response meanwhile.
+func (f *fleet) fence(brokers ...*lightBroker) (took, longest time.Duration, err error) {
 	if _, err := f.slowest(); err != nil {
 		return 0, 0, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	began := time.Now()
-	fenced, err := b.heartbeat(ctx, true)
+	for _, b := range brokers {
+		b.silence(true)
+		fenced, err := b.heartbeat(ctx, true)
+		if err == nil && !fenced {
+			err = errNotYet
+		}
+		if err != nil {
+			return 0, 0, err
+		}
+	}
 	took = time.Since(began)
-	if err == nil && !fenced {
-		err = errNotYet
-	}
-	if err != nil {
-		return 0, 0, err
-	}
 	if longest, err = f.slowest(); err != nil {
 		return 0, 0, err
 	}
-	b.silence(false)
+	for _, b := range brokers {
+		b.silence(false)
+	}
 	return took, longest, f.await()
 }
 
@@ -221,100 +244,4 @@ func (f *fleet) restart() (time.Duration, error) {
 		b.silence(false)
 	}
 	return took, errors.Join(err, f.await())
-}
-
-// createTopics creates topics whose partitions have replicas on all brokers.
-func createTopics(ctx context.Context, client *wire.Client, partitions int, names ...string) error {
-	q := kmsg.NewPtrCreateTopicsRequest()
-	q.TimeoutMillis = int32(limit.Milliseconds())
-	for _, name := range names {
-		t := kmsg.NewCreateTopicsRequestTopic()
-		t.Topic, t.NumPartitions, t.ReplicationFactor = name, int32(partitions), lightBrokers
-		q.Topics = append(q.Topics, t)
-	}
-	_, err := create(ctx, client, q)
-	return err
-}
-
-func create(
-	ctx context.Context, client *wire.Client, q *kmsg.CreateTopicsRequest,
-) (*kmsg.CreateTopicsResponse, error) {
-	r, err := client.Do(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	response := r.(*kmsg.CreateTopicsResponse)
-	for _, t := range response.Topics {
-		if err := failed(response, t.ErrorCode); err != nil {
-			return nil, fmt.Errorf("%w: %s", err, *t.ErrorMessage)
-		}
-	}
-	return response, nil
-}
-
-// ledTopic is a topic whose partitions are all led by the first broker.
-type ledTopic struct {
-	fleet  *fleet
-	id     [16]byte
-	epochs []int32 // of the partitions
-}
-
-func (f *fleet) createLedTopic(name string, partitions int) (*ledTopic, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	q := kmsg.NewPtrCreateTopicsRequest()
-	q.TimeoutMillis = int32(limit.Milliseconds())
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = name, -1, -1
-	for p := range partitions {
-		replicas := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
-		replicas.Partition = int32(p)
-		for _, b := range f.brokers {
-			replicas.Replicas = append(replicas.Replicas, b.id)
-		}
-		t.ReplicaAssignment = append(t.ReplicaAssignment, replicas)
-	}
-	q.Topics = append(q.Topics, t)
-	r, err := create(ctx, f.client, q)
-	if err != nil {
-		return nil, err
-	}
-	return &ledTopic{fleet: f, id: r.Topics[0].TopicID, epochs: make([]int32, partitions)}, nil
-}
-
-// alter takes the last broker out of the ISRs of the first count partitions, or brings it back.
-func (t *ledTopic) alter(ctx context.Context, count int) error {
-	leader := t.fleet.brokers[0]
-	q := kmsg.NewPtrAlterPartitionRequest()
-	q.BrokerID, q.BrokerEpoch = leader.id, leader.epoch
-	topic := kmsg.NewAlterPartitionRequestTopic()
-	topic.TopicID = t.id
-	for i, epoch := range t.epochs[:count] {
-		p := kmsg.NewAlterPartitionRequestTopicPartition()
-		p.Partition, p.PartitionEpoch = int32(i), epoch
-		for _, b := range t.fleet.brokers[:lightBrokers-1+int(epoch%2)] {
-			member := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
-			member.BrokerID, member.BrokerEpoch = b.id, b.epoch
-			p.NewEpochISR = append(p.NewEpochISR, member)
-		}
-		topic.Partitions = append(topic.Partitions, p)
-	}
-	q.Topics = append(q.Topics, topic)
-	r, err := t.fleet.client.Do(ctx, q)
-	if err != nil {
-		return err
-	}
-	response := r.(*kmsg.AlterPartitionResponse)
-	if err := failed(response, response.ErrorCode); err != nil {
-		return err
-	}
-	for _, p := range response.Topics[0].Partitions {
-		if err := failed(response, p.ErrorCode); err != nil {
-			return err
-		}
-		if t.epochs[p.Partition]++; p.PartitionEpoch != t.epochs[p.Partition] {
-			return fmt.Errorf("partition %d has epoch %d, not %d", p.Partition, p.PartitionEpoch, t.epochs[p.Partition])
-		}
-	}
-	return nil
 }

@@ -191,20 +191,33 @@ func brokerAddress() string { return fmt.Sprint(cluster.SharedHost, ":", cluster
 
 // register registers a broker with the active controller. It returns the offset of the record.
 func register(ctx context.Context, client *wire.Client, broker int32) (offset int64, err error) {
+	return sendRegistration(ctx, client, registration(broker))
+}
+
+// kafkaFeatures returns the ranges of a Kafka broker. With one more it would be a kstorage broker, which has no topics.
+func kafkaFeatures() []features.Range {
+	return slices.DeleteFunc(features.Claims(false), func(r features.Range) bool {
+		return r.Name == features.ClusterIDName
+	})
+}
+
+// registration returns the request of a broker with one disk and no rack.
+func registration(broker int32) *kmsg.BrokerRegistrationRequest {
 	q := kmsg.NewPtrBrokerRegistrationRequest()
 	q.BrokerID, q.ClusterID, q.PreviousBrokerEpoch = broker, clusterID, -1
 	q.IncarnationID, q.LogDirs = uuid.UUID{15: 200}, [][16]byte{{14: byte(broker >> 8), 15: byte(broker)}}
 	listener := kmsg.NewBrokerRegistrationRequestListener()
 	listener.Name, listener.Host, listener.Port = "PLAINTEXT", unusedAddress().Addr().String(), unusedAddress().Port()
 	q.Listeners = append(q.Listeners, listener)
-	for _, r := range features.Claims(false) {
-		if r.Name == features.ClusterIDName { // it would be a kstorage broker, which stores no topics
-			continue
-		}
+	for _, r := range kafkaFeatures() {
 		f := kmsg.NewBrokerRegistrationRequestFeature()
 		f.Name, f.MinSupportedVersion, f.MaxSupportedVersion = r.Name, r.Min, r.Max
 		q.Features = append(q.Features, f)
 	}
+	return q
+}
+
+func sendRegistration(ctx context.Context, client *wire.Client, q *kmsg.BrokerRegistrationRequest) (int64, error) {
 	r, err := client.Do(ctx, q)
 	if err != nil {
 		return 0, err

@@ -4,7 +4,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -13,37 +12,36 @@ import (
 	"kstorage/internal/testing/cluster"
 )
 
-const (
-	fencingRounds     = 5
-	fencingPartitions = 100_000
-)
+// Each broker has a fifth of the partitions.
+const fencingPartitions = 500_000
 
-// measureFencing fences a broker that is in the ISR of every partition. Each round has new topics.
+var fencingLayout = layout{brokers: 15, disks: 8}
+
+// measureFencing fences the brokers of a rack, one after the other.
 func measureFencing(l *lab) ([]*figure, error) {
+	l.allowLargeHeap()
 	leaders := &figure{
 		name: "observer has all new leaders", unit: "ms", rivals: []rival{{kafkaNow, 15}, firstSegmentRival},
 	}
 	committed := &figure{name: "all is committed", unit: "ms", rivals: []rival{{kafkaNow, 0}, firstSegmentRival}}
 	heartbeat := &figure{name: "slowest heartbeat meanwhile", unit: "ms", limit: 50, rivals: []rival{{kafkaNow, 0}}}
-	partitions := sized(fencingPartitions, 3000)
 	var failures error
 	for _, s := range []system{ours, withFirstSegment, kafkaNow} {
-		failures = errors.Join(failures, l.measureOldFleet(s, func(f *fleet) error {
-			for round := range sized(fencingRounds, 1) {
-				if err := f.createPartitions(fmt.Sprint(round), partitions); err != nil {
+		failures = errors.Join(failures, l.measureOldFleet(s, fencingLayout, func(f *fleet) error {
+			if err := f.fill(sized(fencingPartitions, 3000), topicSize); err != nil {
+				return err
+			}
+			for _, b := range f.firstRack() {
+				if _, err := f.leader.newestSnapshot(); err != nil { // meanwhile, followers load the last changes
 					return err
 				}
-				time.Sleep(time.Second) // followers load the topics
-				took, err := f.observeFencing(partitions)
+				took, err := f.observeFencing(b)
 				if err != nil {
 					return err
 				}
 				leaders.add(s, took.leadersMillis)
 				committed.add(s, milliseconds(took.committed))
 				heartbeat.add(s, milliseconds(took.heartbeat))
-				if err := f.deleteTopics(fmt.Sprint(round), partitions); err != nil {
-					return err
-				}
 			}
 			return nil
 		}))
@@ -56,7 +54,7 @@ type fencingTimes struct {
 	committed, heartbeat time.Duration
 }
 
-func (f *fleet) observeFencing(partitions int) (took fencingTimes, err error) {
+func (f *fleet) observeFencing(b *lightBroker) (took fencingTimes, err error) {
 	var changes partitionChanges
 	o, err := observe(f.leader, 1, changes.read)
 	if err != nil {
@@ -64,10 +62,12 @@ func (f *fleet) observeFencing(partitions int) (took fencingTimes, err error) {
 	}
 	defer o.close()
 	began := time.Now()
-	if took.committed, took.heartbeat, err = f.fence(f.brokers[0]); err != nil {
+	if took.committed, took.heartbeat, err = f.fence(b); err != nil {
 		return took, err
 	}
-	err = cluster.Until("a change of each partition", func() bool { return changes.count.Load() >= int64(partitions) })
+	err = cluster.Until("a change of each partition", func() bool {
+		return changes.count.Load() >= int64(len(b.partitions))
+	})
 	if err != nil {
 		return took, err
 	}

@@ -20,6 +20,7 @@ type lab struct {
 	java              func(memory []string, logLevel string, command ...string) *exec.Cmd // runs a class of Kafka's
 	clusters          int
 	programs          string // their directory
+	maxHeap           string // the option for Kafka's servers
 }
 
 func newLab(programs string) (l *lab, version string, err error) {
@@ -31,7 +32,7 @@ func newLab(programs string) (l *lab, version string, err error) {
 	if err != nil {
 		return nil, "", err
 	}
-	l = &lab{programs: programs, scratch: filepath.Join(programs, "scratch")}
+	l = &lab{programs: programs, scratch: filepath.Join(programs, "scratch"), maxHeap: "-Xmx1G"}
 	l.kstorage = l.program("kstorage")
 	l.java = func(memory []string, logLevel string, command ...string) *exec.Cmd {
 		return exec.Command("java", slices.Concat(memory, []string{
@@ -44,7 +45,7 @@ func newLab(programs string) (l *lab, version string, err error) {
 	l.commands = map[system]func(string) *exec.Cmd{
 		ours: func(config string) *exec.Cmd { return exec.Command(l.kstorage, "start", "--config", config) },
 		kafka: func(config string) *exec.Cmd {
-			return l.java([]string{"-Xmx1G", "-Xms1G"}, "info", "kafka.Kafka", config)
+			return l.java([]string{l.maxHeap, "-Xms1G"}, "info", "kafka.Kafka", config)
 		},
 	}
 	l.features = map[system]func(...string) *exec.Cmd{
@@ -61,6 +62,9 @@ func newLab(programs string) (l *lab, version string, err error) {
 	l.commands[withFirstSegment] = l.commands[ours]
 	return l, version, nil
 }
+
+// allowLargeHeap is for a section whose metadata needs more than Kafka's default heap.
+func (l *lab) allowLargeHeap() { l.maxHeap = "-Xmx3G" }
 
 func (l *lab) program(name string) string { return filepath.Join(l.programs, name) }
 

@@ -38,7 +38,7 @@ func (f *fleet) measureLogging(count int, cost *figure) error {
 	}
 	var created atomic.Int64
 	create := func(ctx context.Context, client int) error {
-		return createTopics(ctx, clients[client], 1, fmt.Sprint("topic-", created.Add(1)))
+		return createTopic(ctx, clients[client], 1, fmt.Sprint("topic-", created.Add(1)))
 	}
 	for range sized(60, 1) {
 		rates := map[string]float64{}

@@ -7,7 +7,7 @@
 // docs/benchmarks.md has the method of the sections that run by default. These run only by name:
 //
 //	observers  A leader with 1,000 observers: the time until they know of a commit, and its memory and CPU time.
-//	million    The start of a controller on 1,000,000 records, in a log and in a checkpoint.
+//	replay     The start of a controller on a log of 1,000,000 records.
 //	secured    A new connection and a BrokerRegistration with TLS, with SASL and with 10,000 ACLs.
 //	scale      The cost of each partition, at 200,000 and at 2,000,000 partitions.
 //	logging    The part of the rate of CreateTopics that the log level INFO costs.

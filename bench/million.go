@@ -14,6 +14,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"sync"
+	"syscall"
 	"time"
 
 	"kstorage/features"
@@ -33,7 +36,7 @@ func measureDump(l *lab) ([]*figure, error) {
 	path := filepath.Join(l.scratch, segmentName)
 	err := writeFile(path, func(w io.Writer) error {
 		header := record.BatchHeader{LeaderEpoch: 1, Timestamp: time.Now().UnixMilli()}
-		_, err := writeLog(w, header, manyRequests(dumpVersion))
+		_, err := writeLog(w, header, millionRecords.requests(dumpVersion))
 		return err
 	})
 	if err != nil {
@@ -76,38 +79,78 @@ func writeFile(path string, write func(io.Writer) error) error {
 	return f.Close()
 }
 
-// measureMillion measures starts with the records in a log, then in a checkpoint.
-func measureMillion(l *lab) ([]*figure, error) {
+// measureReplay measures a start without a snapshot.
+func measureReplay(l *lab) ([]*figure, error) {
+	l.allowLargeHeap()
+	m, err := l.newMillion(millionRecords)
+	if err != nil {
+		return nil, err
+	}
+	defer m.remove()
+	f, err := m.measure("start on a log of 1,000,000 records", m.appendLog, ours, kafka)
+	return f.all(), err
+}
+
+// maxCostOfPlacement is the goal for the memory of a restart, in multiples of that with regular data.
+const maxCostOfPlacement = 1.5
+
+// measureLargeRestart measures a start on a snapshot of a million partitions, and compares it with regular data.
+func measureLargeRestart(l *lab) ([]*figure, error) {
+	l.allowLargeHeap()
+	measure := func(name string, d dataset, systems ...system) (startFigures, error) {
+		m, err := l.newMillion(d)
+		if err != nil {
+			return startFigures{}, err
+		}
+		defer m.remove()
+		return m.measure(name, m.putCheckpoint, systems...)
+	}
+	d := largeLayout.withPartitions(1_000_000)
+	placed, err := measure("restart", d, ours, kafka)
+	if err != nil {
+		return nil, err
+	}
+	d.regular = true
+	d.disks = 1
+	regular, err := measure("restart with regular data", d, ours)
+	if err != nil {
+		return placed.all(), err
+	}
+	placed.memory.limit = maxCostOfPlacement * regular.memory.median(ours)
+	return append(placed.all(), regular.memory), nil
+}
+
+type startFigures struct{ time, cpu, memory *figure }
+
+func (f startFigures) all() []*figure { return []*figure{f.time, f.cpu, f.memory} }
+
+// million is a standalone controller with about a million generated records.
+type million struct {
+	lab     *lab
+	node    *node
+	dataset dataset
+
+	firstSegment
+	requests iter.Seq[[]record.Record] // of the dataset
+	contents func() contents           // of the requests
+}
+
+// newMillion returns a stopped controller that does not have the dataset yet. The caller must remove it.
+func (l *lab) newMillion(d dataset) (*million, error) {
 	nodes, err := l.newCluster(ours, 1)
 	if err != nil {
 		return nil, err
 	}
-	defer removeAll(nodes)
-	m := &million{lab: l, node: nodes[0]}
-	// No broker of the cluster runs. The controller must not fence them all, after nine seconds, while it is measured.
-	if err := m.node.Configure("broker.session.timeout.ms=3600000"); err != nil {
+	m := &million{lab: l, node: nodes[0], dataset: d}
+	// No broker sends heartbeats. The controller must not fence them all, after nine seconds, while it is measured.
+	if err := errors.Join(m.node.Configure("broker.session.timeout.ms=3600000"), m.begin()); err != nil {
+		m.remove()
 		return nil, err
 	}
-	if err := m.begin(); err != nil {
-		return nil, err
-	}
-	onLog, err := m.measure("log", m.appendLog)
-	if err != nil {
-		return nil, err
-	}
-	onCheckpoint, err := m.measure("checkpoint", m.putCheckpoint)
-	return append(onLog, onCheckpoint...), err
+	return m, nil
 }
 
-// million is a standalone controller with a million records.
-type million struct {
-	lab  *lab
-	node *node
-
-	firstSegment
-	version  features.MetadataVersion
-	contents contents
-}
+func (m *million) remove() { removeAll([]*node{m.node}) }
 
 func (m *million) data() string  { return filepath.Join(m.node.Dir, "data") }
 func (m *million) began() string { return filepath.Join(m.node.Dir, "began") }
@@ -131,17 +174,13 @@ func (m *million) begin() (err error) {
 	if err != nil {
 		return err
 	}
-	m.version = features.MetadataVersion(m.levels[features.MetadataVersionName])
-	m.contents = manyContents(m.version)
+	m.requests = m.dataset.requests(features.MetadataVersion(m.levels[features.MetadataVersionName]))
+	m.contents = sync.OnceValue(func() contents { return contentsOf(m.requests) })
 	return nil
 }
 
 // appendLog appends the million records to the log. It returns the log's end offset.
 func (m *million) appendLog(dir string) (end int64, err error) {
-	return m.appendRequests(dir, manyRequests(m.version))
-}
-
-func (m *million) appendRequests(dir string, requests iter.Seq[[]record.Record]) (end int64, err error) {
 	path := m.in(dir, segmentName)
 	old, err := os.ReadFile(path)
 	if err != nil {
@@ -152,7 +191,7 @@ func (m *million) appendRequests(dir string, requests iter.Seq[[]record.Record])
 			return err
 		}
 		h := record.BatchHeader{BaseOffset: m.end, LeaderEpoch: m.epoch, Timestamp: time.Now().UnixMilli()}
-		end, err = writeLog(w, h, requests)
+		end, err = writeLog(w, h, m.requests)
 		return err
 	})
 	return end, err
@@ -169,7 +208,8 @@ func (m *million) putCheckpoint(dir string) (end int64, err error) {
 	h.LastContainedLogTime = h.AppendTime
 	end = 2 * manyRecords
 	path := m.in(dir, snapshot.ID{EndOffset: end, Epoch: m.epoch}.String())
-	if err := writeFile(path, func(w io.Writer) error { return writeCheckpoint(w, h, m.records, m.version) }); err != nil {
+	err = writeFile(path, func(w io.Writer) error { return writeCheckpoint(w, h, m.records, m.requests) })
+	if err != nil {
 		return 0, err
 	}
 	return end, errors.Join(
@@ -179,26 +219,27 @@ func (m *million) putCheckpoint(dir string) (end int64, err error) {
 	)
 }
 
-// measure measures starts of both systems. Each starts on a copy of the cluster's first data, changed by prepare.
-func (m *million) measure(on string, prepare func(dir string) (end int64, err error)) ([]*figure, error) {
-	took := &figure{name: "start on a " + on + " of 1,000,000 records", unit: "s", rivals: []rival{{kafka, 10}}}
-	most := &figure{name: took.name + ", peak memory", unit: "MiB", limit: 300, rivals: []rival{{kafka, 0}}}
-	template := m.began() + "-" + on
-	if err := os.CopyFS(template, os.DirFS(m.began())); err != nil {
-		return nil, err
+// measure measures starts of the systems. Each starts on a copy of the cluster's first data, changed by prepare.
+func (m *million) measure(
+	name string, prepare func(dir string) (end int64, err error), systems ...system,
+) (startFigures, error) {
+	f := startFigures{
+		time:   &figure{name: name, unit: "s", rivals: []rival{{kafka, 10}}},
+		cpu:    &figure{name: name + ": CPU time", unit: "s", rivals: []rival{{kafka, 15}}},
+		memory: &figure{name: name + ": memory", unit: "MiB", rivals: []rival{{kafka, 0}}},
 	}
-	defer os.RemoveAll(template)
-	end, err := prepare(template)
+	end, err := prepare(m.began())
 	if err != nil {
-		return nil, err
+		return f, err
 	}
 	once := func(s system) error {
 		if err := os.RemoveAll(m.data()); err != nil {
 			return err
 		}
-		if err := os.CopyFS(m.data(), os.DirFS(template)); err != nil {
+		if err := os.CopyFS(m.data(), os.DirFS(m.began())); err != nil {
 			return err
 		}
+		syscall.Sync() // the node must not wait for these writes
 		m.node.command = m.lab.commands[s]
 		began := time.Now()
 		if err := m.node.start(); err != nil {
@@ -208,20 +249,25 @@ func (m *million) measure(on string, prepare func(dir string) (end int64, err er
 		if err := m.node.until(m.node.registerBroker); err != nil {
 			return err
 		}
-		took.add(s, time.Since(began).Seconds())
+		f.time.add(s, time.Since(began).Seconds())
+		cpu, err := m.node.cpuTime()
+		if err != nil {
+			return err
+		}
+		f.cpu.add(s, cpu.Seconds())
 		if err := m.check(s, end); err != nil {
 			return err
 		}
 		mib, err := peak(m.node.PID())
-		most.add(s, mib)
+		f.memory.add(s, mib)
 		return err
 	}
-	for _, s := range []system{ours, kafka, ours, ours, kafka, ours} {
+	for _, s := range slices.Repeat(systems, sized(3, 1)) {
 		if err := once(s); err != nil {
-			return nil, fmt.Errorf("%s: %w", s, err)
+			return f, fmt.Errorf("%s: %w", s, err)
 		}
 	}
-	return []*figure{took, most}, nil
+	return f, nil
 }
 
 // check checks that the node has loaded all records: its log continues after end, and it reports the features. The next
@@ -235,6 +281,9 @@ func (m *million) check(s system, end int64) error {
 	}
 	if q.HighWatermark <= end {
 		return fmt.Errorf("the log ends at offset %d, though it began with %d", q.HighWatermark, end)
+	}
+	if err := m.node.untilActive(); err != nil { // Kafka's controller can commit before the node has loaded its image
+		return err
 	}
 	levels, err := m.node.levels(ctx)
 	if err != nil {
@@ -252,8 +301,8 @@ func (m *million) check(s system, end int64) error {
 		return err
 	}
 	got, err := readContents(path)
-	if err == nil && got != m.contents {
-		err = fmt.Errorf("the snapshot has %v, not %v", got, m.contents)
+	if err == nil && got != m.contents() {
+		err = fmt.Errorf("the snapshot has %v, not %v", got, m.contents())
 	}
 	return err
 }

@@ -3,12 +3,11 @@
 package main
 
 import (
-	"encoding/binary"
 	"fmt"
 	"hash/fnv"
 	"io"
 	"iter"
-	"math/rand/v2"
+	"net/netip"
 	"os"
 
 	"github.com/google/uuid"
@@ -20,86 +19,91 @@ import (
 	"kstorage/internal/kraft/snapshot"
 )
 
-// A cluster of a million records: 60 brokers, 50,000 topics with two configurations and 16 partitions of three replicas
-// each, and ACLs.
-const (
-	manyRecords        = 1_000_000
-	manyBrokers        = 60
-	manyTopics         = 50_000
-	partitionsPerTopic = 16
-)
+// dataset describes the generated metadata of a cluster.
+type dataset struct {
+	layout
+	topics, partitionsPerTopic, acls int
 
-// manyRequests returns the records of the cluster at metadata.version v. Each element has the records that one client
+	regular bool                              // replicas are on neighbouring brokers
+	address func(broker int32) netip.AddrPort // of its listener; nil: unusedAddress
+}
+
+const manyRecords = 1_000_000
+
+// millionRecords has manyRecords records.
+var millionRecords = dataset{layout: largeLayout, topics: 50_000, partitionsPerTopic: 16, acls: 49_880}
+
+// withPartitions returns a dataset with so many partitions, in topics of topicSize.
+func (l layout) withPartitions(count int) dataset {
+	return dataset{layout: l, topics: sized(count/topicSize, 100), partitionsPerTopic: topicSize, acls: sized(50_000, 100)}
+}
+
+// requests returns the records of the cluster at metadata.version v. Each element has the records that one client
 // request writes. They are the same in each call.
-func manyRequests(v features.MetadataVersion) iter.Seq[[]record.Record] {
+func (d dataset) requests(v features.MetadataVersion) iter.Seq[[]record.Record] {
 	return func(yield func([]record.Record) bool) {
-		random := rand.New(rand.NewPCG(1, 2))
-		newID := func() (id uuid.UUID) {
-			binary.BigEndian.PutUint64(id[:], random.Uint64())
-			binary.BigEndian.PutUint64(id[8:], random.Uint64())
-			return id
-		}
-		left := manyRecords
-		request := func(records ...record.Record) bool {
-			left -= len(records)
-			return yield(records)
-		}
-		var directories []uuid.UUID // of the brokers
-		for b := range manyBrokers {
-			broker := &metadata.Broker{
-				ID: int32(b), Epoch: int64(100 + b), IncarnationID: newID(),
-				LogDirs: []uuid.UUID{newID()}, CordonedLogDirs: []uuid.UUID{},
-				Endpoints: []metadata.Endpoint{
-					{Name: "PLAINTEXT", Host: fmt.Sprintf("broker-%d.kafka.example.org", b), Port: 9092},
-				},
-				Features: features.Claims(false),
-			}
-			directories = append(directories, broker.LogDirs[0])
-			if !request(broker.Record(v)) {
+		for _, b := range d.members() {
+			if !yield([]record.Record{d.broker(b.ID).Record(v)}) {
 				return
 			}
 		}
-		for t := range manyTopics {
-			name, id := fmt.Sprintf("team-%03d.orders-%d.v1", t%400, t), newID()
-			topic := &record.Topic{Name: name, TopicID: id}
-			records := []record.Record{
-				topic, topicConfig(name, "retention.ms", "259200000"), topicConfig(name, "min.insync.replicas", "2"),
-			}
-			for p := range partitionsPerTopic {
-				records = append(records, partition(id, p, random.IntN(manyBrokers), directories))
-			}
-			if !request(records...) {
+		placer := newPlacer(d.layout)
+		for n := range d.topics {
+			if !yield(d.topic(topicName(n), placer)) {
 				return
 			}
 		}
-		for a := 0; left > 0; a++ {
-			if !request(acl(newID(), a)) {
+		for n := range d.acls {
+			if !yield([]record.Record{acl(n)}) {
 				return
 			}
 		}
 	}
 }
 
-func topicConfig(topic, name, value string) record.Record {
-	return &record.Config{ResourceType: config.OfTopic, ResourceName: topic, Name: name, Value: new(value)}
+func (d dataset) broker(id int32) *metadata.Broker {
+	address := unusedAddress()
+	if d.address != nil {
+		address = d.address(id)
+	}
+	return &metadata.Broker{
+		ID: id, Epoch: int64(id), IncarnationID: idOf("incarnation", id), Rack: new(rackOf(id)),
+		LogDirs: d.directories(id), CordonedLogDirs: []uuid.UUID{},
+		Endpoints: []metadata.Endpoint{{Name: "PLAINTEXT", Host: address.Addr().String(), Port: address.Port()}},
+		Features:  kafkaFeatures(),
+	}
 }
 
-// partition returns a partition with replicas on three brokers. The first broker leads it.
-func partition(topic uuid.UUID, id, first int, directories []uuid.UUID) record.Record {
-	r := &record.Partition{Version: 2, TopicID: topic, PartitionID: int32(id), Leader: int32(first % len(directories))}
-	for i := range 3 {
-		b := (first + i) % len(directories)
-		r.Replicas, r.Directories = append(r.Replicas, int32(b)), append(r.Directories, directories[b])
+func topicName(n int) string { return fmt.Sprintf("team-%03d.orders-%d.v1", n%400, n) }
+
+func (d dataset) topic(name string, placer *placer) []record.Record {
+	topic := &record.Topic{Name: name, TopicID: idOf("topic", name)}
+	records := []record.Record{topic}
+	for _, c := range topicConfigs {
+		records = append(records,
+			&record.Config{ResourceType: config.OfTopic, ResourceName: name, Name: c.name, Value: &c.value})
 	}
-	r.ISR = r.Replicas
-	return r
+	place := placer.place
+	if d.regular {
+		place = placer.placeOnNeighbours
+	}
+	for id, replicas := range place(d.partitionsPerTopic) {
+		p := &record.Partition{
+			Version: 2, TopicID: topic.TopicID, PartitionID: int32(id), Leader: replicas[0], Replicas: replicas, ISR: replicas,
+		}
+		for _, broker := range replicas {
+			p.Directories = append(p.Directories, placer.directory(broker))
+		}
+		records = append(records, p)
+	}
+	return records
 }
 
 // acl returns an ACL that allows a user to read a topic.
-func acl(id uuid.UUID, n int) record.Record {
+func acl(n int) record.Record {
 	const topic, literal, read, allow = 2, 3, 3, 3
 	return &record.AccessControlEntry{
-		ID: id, ResourceType: topic, ResourceName: fmt.Sprintf("team-%03d.orders-%d.v1", n%400, n%manyTopics),
+		ID: idOf("acl", n), ResourceType: topic, ResourceName: topicName(n),
 		PatternType: literal, Principal: fmt.Sprintf("User:service-%d", n), Host: "*", Operation: read,
 		PermissionType: allow,
 	}
@@ -139,8 +143,8 @@ func writeLog(w io.Writer, h record.BatchHeader, requests iter.Seq[[]record.Reco
 	return h.BaseOffset, nil
 }
 
-// writeCheckpoint writes a snapshot with the records in began, then those of manyRequests.
-func writeCheckpoint(w io.Writer, h snapshot.Header, began [][]byte, v features.MetadataVersion) error {
+// writeCheckpoint writes a snapshot with the records in began, then those of the requests.
+func writeCheckpoint(w io.Writer, h snapshot.Header, began [][]byte, requests iter.Seq[[]record.Record]) error {
 	out, err := snapshot.NewWriter(w, h)
 	if err != nil {
 		return err
@@ -148,7 +152,7 @@ func writeCheckpoint(w io.Writer, h snapshot.Header, began [][]byte, v features.
 	if err := out.Append(began...); err != nil {
 		return err
 	}
-	for records := range manyRequests(v) {
+	for records := range requests {
 		list, err := values(records)
 		if err != nil {
 			return err
@@ -160,7 +164,7 @@ func writeCheckpoint(w io.Writer, h snapshot.Header, began [][]byte, v features.
 	return out.Close()
 }
 
-// contents identifies a set of records from manyRequests.
+// contents identifies a set of records from a dataset.
 type contents struct {
 	records int
 	sum     uint64 // does not depend on their order
@@ -179,8 +183,8 @@ func (c *contents) add(r record.Record) {
 	}
 }
 
-func manyContents(v features.MetadataVersion) (c contents) {
-	for records := range manyRequests(v) {
+func contentsOf(requests iter.Seq[[]record.Record]) (c contents) {
+	for records := range requests {
 		for _, r := range records {
 			c.add(r)
 		}

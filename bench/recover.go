@@ -23,15 +23,11 @@ const recoveries = 3
 func measureRecover(l *lab) ([]*figure, error) {
 	took := &figure{name: "1,000,000 records", unit: "s", limit: 3}
 	most := &figure{name: "peak memory", unit: "MiB", limit: 300}
-	nodes, err := l.newCluster(ours, 1)
+	m, err := l.newMillion(millionRecords)
 	if err != nil {
 		return nil, err
 	}
-	defer removeAll(nodes)
-	m := &million{lab: l, node: nodes[0]}
-	if err := m.begin(); err != nil {
-		return nil, err
-	}
+	defer m.remove()
 	if _, err := m.appendLog(m.began()); err != nil {
 		return nil, err
 	}
@@ -60,12 +56,11 @@ func (m *million) writeReports() error {
 	if json.Unmarshal(out, &report) != nil || len(report.Copies) != 1 {
 		return errors.Join(err, fmt.Errorf("check has printed %q", out))
 	}
-	report.Copies = slices.Repeat(report.Copies, manyBrokers)
-	for id := range report.Copies {
-		c := &report.Copies[id]
-		c.NodeID, c.Role, c.Path = int32(id), "broker", fmt.Sprint("broker", id)
+	report.Copies = slices.Repeat(report.Copies, m.dataset.brokers)
+	for i, b := range m.dataset.members() {
+		c := &report.Copies[i]
+		c.NodeID, c.Role, c.Path = b.ID, "broker", fmt.Sprint("broker", b.ID)
 	}
-	report.Copies = slices.Delete(report.Copies, m.node.ID, m.node.ID+1)
 	return writeFile(m.reports(), func(w io.Writer) error { return json.NewEncoder(w).Encode(report) })
 }
 

@@ -45,7 +45,7 @@ type scaleStep struct {
 func (f *fleet) scaleSteps(partitions int) []scaleStep {
 	create := scaleStep{"create", func() (time.Duration, error) {
 		began := time.Now()
-		err := f.createPartitions("topic", partitions)
+		err := f.fill(partitions, topicSize)
 		return time.Since(began), err
 	}}
 	fence := func(b *lightBroker) scaleStep {

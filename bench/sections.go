@@ -27,10 +27,12 @@ var published = []section{
 	{"controller", 100, together(measureStart, measureIdle, measureFailover), []string{"etcd"}},
 	{"restart", 45, measureRestart, nil},
 	{"bootstrap", 60, measureBootstrap, nil},
-	{"tools", 75, together(measureTools, measureDescribe, measureDump, measureAuto), []string{"kfeatures"}},
+	{"tools", 75, together(measureTools, measureDescribe, measureDump), []string{"kfeatures"}},
 	{"fencing", 100, measureFencing, nil},
 	{"topics", 165, measureTopics, nil},
 	{"sizing", 100, measureSizing, nil},
+	{"million", 120, measureLargeRestart, nil},
+	{"commands", 90, measureAuto, nil},
 	{"serving", 160, measureServing, nil},
 	{"recover", 35, together(measureRecover, measureRunningRecover), nil},
 	{"servers", 60, measureServers, []string{"etcd", "etcdput"}},
@@ -40,7 +42,7 @@ var published = []section{
 // optional sections run only by name.
 var optional = []section{
 	{"observers", 240, measureObservers, nil},
-	{"million", 120, measureMillion, nil},
+	{"replay", 120, measureReplay, nil},
 	{"secured", 300, measureSecured, nil},
 	{"backup", 60, measureBackup, nil},
 	{"logging", 28, measureLogging, nil},

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	largeBatchPartitions = 9999 // Kafka's controller resigns at exactly 10,000
+	largeBatchPartitions = 9990 // a request can write at most 10,000 records
 	catchUpPartitions    = 100_000
 
 	// With the registrations of 1,000 brokers, these two make a snapshot of about 2.2 MB.
@@ -75,7 +75,7 @@ func (s *serving) measure(l *lab, loads ...func() error) error {
 	if err != nil {
 		return err
 	}
-	s.fleet, err = startFleetOf(leader, s.brokers, brokerHeartbeatInterval)
+	s.fleet, err = startFleetOf(leader, layout{brokers: s.brokers, disks: 1}, brokerHeartbeatInterval)
 	if err != nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func (s *serving) largeBatch() error {
 		return err
 	}
 	create := func() error {
-		return createTopics(context.Background(), s.fleet.client, sized(largeBatchPartitions, 1000), "large")
+		return createTopic(context.Background(), s.fleet.client, sized(largeBatchPartitions, 1000), "large")
 	}
 	return s.load("large batch", 0, create)
 }
@@ -163,7 +163,7 @@ func (s *serving) catchUp() error {
 	if err := s.connectReaders(); err != nil {
 		return err
 	}
-	if err := s.fleet.createPartitions("topic", sized(catchUpPartitions, 10_000)); err != nil {
+	if err := s.fleet.fill(sized(catchUpPartitions, 10_000), topicSize); err != nil {
 		return err
 	}
 	time.Sleep(time.Second) // followers load the topics
@@ -172,7 +172,7 @@ func (s *serving) catchUp() error {
 
 func (s *serving) snapshot() error {
 	leader := s.fleet.leader
-	if err := s.fleet.createPartitions("topic", snapshotPartitions); err != nil {
+	if err := s.fleet.fill(snapshotPartitions, topicSize); err != nil {
 		return err
 	}
 	id, err := leader.newestSnapshot()

@@ -3,41 +3,48 @@
 package main
 
 import (
-	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 )
 
-// sizingRounds is how often a broker is fenced. The peak is highest when a fencing meets a snapshot.
-const sizingRounds = 12
+// rolledBrokers is how many brokers restart at most. The peak is highest when a fencing meets a snapshot.
+const rolledBrokers = 40
 
-// clusterSize is the metadata of a cluster in which three brokers each have a replica of every partition.
 type clusterSize struct {
-	name               string
+	name string
+	layout
 	topics, partitions int
+	systems            []system
 }
 
 var clusterSizes = []clusterSize{
-	{name: "100,000 partitions in 10,000 topics", topics: 10_000, partitions: 100_000},
-	{name: "100,000 partitions in 100,000 topics", topics: 100_000, partitions: 100_000},
-	{name: "1,000,000 partitions in 100,000 topics", topics: 100_000, partitions: 1_000_000},
+	{"100,000 partitions", largeLayout, 10_000, 100_000, []system{ours, kafkaNow}},
+	{"1,000,000 partitions", largeLayout, 100_000, 1_000_000, []system{ours}},
+	{"3 brokers, 100,000 single-partition topics", smallLayout, 100_000, 100_000, []system{ours}},
+	{"3 brokers, 1,000,000 partitions", smallLayout, 100_000, 1_000_000, []system{ours}},
 }
+
+// ruleMiB is the memory that docs/configuration.md advises.
+func (c clusterSize) ruleMiB() float64 { return 256 + 1.5*float64(c.topics+c.partitions)/1024 }
 
 // measureSizing measures what an operator must give a controller: its peak memory, and the size of its snapshots.
 func measureSizing(l *lab) ([]*figure, error) {
 	var all figures
+	var failures error
 	for _, size := range clusterSizes {
-		if err := l.measureSize(&all, size); err != nil {
-			return all, fmt.Errorf("%s: %w", size.name, err)
+		for _, s := range size.systems {
+			if err := l.measureSize(&all, s, size); err != nil {
+				failures = errors.Join(failures, fmt.Errorf("%s: %s: %w", size.name, s, err))
+			}
 		}
 	}
-	return all, nil
+	return all, failures
 }
 
-func (l *lab) measureSize(all *figures, size clusterSize) error {
-	nodes, err := l.startCluster(ours, quorumSize)
+func (l *lab) measureSize(all *figures, s system, size clusterSize) error {
+	nodes, err := l.startCluster(s, quorumSize)
 	if err != nil {
 		return err
 	}
@@ -49,47 +56,41 @@ func (l *lab) measureSize(all *figures, size clusterSize) error {
 	if err := fillAndFence(leader, size); err != nil {
 		return err
 	}
-	var activeMiB, standbyMiB float64
+	var highestMiB float64
 	for _, n := range nodes {
 		peakMiB, _, err := n.usage()
 		if err != nil {
 			return err
 		}
-		if n == leader {
-			activeMiB = peakMiB
-		} else {
-			standbyMiB = max(standbyMiB, peakMiB)
-		}
+		highestMiB = max(highestMiB, peakMiB)
 	}
 	snapshotMiB, err := largestSnapshotMiB(leader)
-	all.add(ours, activeMiB, figure{name: size.name + ": active controller", unit: "MiB"})
-	all.add(ours, standbyMiB, figure{name: size.name + ": standby", unit: "MiB"})
-	all.add(ours, snapshotMiB, figure{name: size.name + ": snapshot", unit: "MiB"})
+	rivals := []rival{{kafkaNow, 0}}
+	all.add(s, highestMiB, figure{name: size.name + ": memory", unit: "MiB", limit: size.ruleMiB() / 2, rivals: rivals})
+	all.add(s, snapshotMiB, figure{name: size.name + ": snapshot", unit: "MiB", rivals: rivals})
 	return err
 }
 
-// fillAndFence creates the topics, and then fences and unfences brokers. No broker returns to an ISR, so from the third
-// round on, only the fencing of the last one changes every partition.
+// fillAndFence creates the topics, fences a whole rack, and then single brokers, as in a rolling restart. After each
+// outage, the brokers return to their ISRs.
 func fillAndFence(leader *node, size clusterSize) error {
-	const partitionsPerRequest = 1000
-	f, err := startFleet(leader)
+	f, err := startFleet(leader, size.layout)
 	if err != nil {
 		return err
 	}
 	defer f.close()
-	var names []string
-	for i := range sized(size.topics, size.topics/100) {
-		names = append(names, fmt.Sprintf("orders.eu-west.events-%07d", i))
+	if err := f.fill(sized(size.partitions, size.partitions/100), size.partitions/size.topics); err != nil {
+		return err
 	}
-	perTopic := size.partitions / size.topics
-	for chunk := range slices.Chunk(names, partitionsPerRequest/perTopic) {
-		if err := createTopics(context.Background(), f.client, perTopic, chunk...); err != nil {
+	outages := [][]*lightBroker{f.firstRack()}
+	for _, b := range f.brokers[:min(sized(rolledBrokers, 3), len(f.brokers))] {
+		outages = append(outages, []*lightBroker{b})
+	}
+	for _, brokers := range outages {
+		if _, _, err := f.fence(brokers...); err != nil {
 			return err
 		}
-	}
-	for round := range sized(sizingRounds, 1) {
-		broker := f.brokers[min(round, len(f.brokers)-1)]
-		if _, _, err := f.fence(broker); err != nil {
+		if err := f.rejoin(brokers); err != nil {
 			return err
 		}
 	}

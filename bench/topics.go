@@ -5,12 +5,9 @@ package main
 import (
 	"context"
 	"fmt"
-	"iter"
 	"slices"
 	"sync/atomic"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/bench/load"
 	"kstorage/internal/kraft/wire"
@@ -19,9 +16,6 @@ import (
 const (
 	topicClients  = 16
 	ledPartitions = 1000 // of one topic and one leader
-
-	topicSize     = 10  // partitions
-	createdAtOnce = 100 // topics
 )
 
 // measureFleet starts a cluster with light brokers and calls measure.
@@ -30,19 +24,19 @@ func (l *lab) measureFleet(s system, controllers int, measure func(*fleet) error
 	if err != nil {
 		return err
 	}
-	return runFleet(s, nodes, measure)
+	return runFleet(s, nodes, smallLayout, measure)
 }
 
 // measureOldFleet is measureFleet for three controllers that have a week of log.
-func (l *lab) measureOldFleet(s system, measure func(*fleet) error) error {
+func (l *lab) measureOldFleet(s system, brokers layout, measure func(*fleet) error) error {
 	nodes, err := l.newOldCluster(s, quorumSize)
 	if err != nil {
 		return err
 	}
-	return runFleet(s, nodes, measure)
+	return runFleet(s, nodes, brokers, measure)
 }
 
-func runFleet(s system, nodes []*node, measure func(*fleet) error) error {
+func runFleet(s system, nodes []*node, brokers layout, measure func(*fleet) error) error {
 	defer removeAll(nodes)
 	if err := startAll(nodes); err != nil {
 		return err
@@ -51,7 +45,7 @@ func runFleet(s system, nodes []*node, measure func(*fleet) error) error {
 	if err != nil {
 		return err
 	}
-	f, err := startFleet(leader)
+	f, err := startFleet(leader, brokers)
 	if err != nil {
 		return err
 	}
@@ -72,7 +66,7 @@ func measureTopics(l *lab) ([]*figure, error) {
 		add := func(name string, sample float64) {
 			all.add(s, sample, figure{name: name, unit: perSecond, rate: true, rivals: rivals})
 		}
-		err := l.measureOldFleet(s, func(f *fleet) error { return f.measureTopics(warmupOf(s), add) })
+		err := l.measureOldFleet(s, largeLayout, func(f *fleet) error { return f.measureTopics(warmupOf(s), add) })
 		if err != nil {
 			return all, err
 		}
@@ -95,11 +89,15 @@ func (f *fleet) measureTopics(warmup time.Duration, add func(name string, rate f
 		}
 		return nil
 	}
-	led, err := f.createLedTopic("led", ledPartitions)
+	led, err := f.createLedTopic()
 	if err != nil {
 		return err
 	}
-	alter := func(ctx context.Context, _ int) error { return led.alter(ctx, ledPartitions) }
+	requests := 0
+	alter := func(ctx context.Context, _ int) error { // the last replica leaves the ISRs, or returns
+		requests++
+		return f.alterISRs(ctx, led, replicationFactor-requests%2)
+	}
 	if err := measure("AlterPartition, 1,000 partitions", 1, alter); err != nil {
 		return err
 	}
@@ -110,53 +108,20 @@ func (f *fleet) measureTopics(warmup time.Duration, add func(name string, rate f
 	}
 	var created atomic.Int64
 	return measure("CreateTopics, 16 clients", topicClients, func(ctx context.Context, client int) error {
-		return createTopics(ctx, clients[client], 1, fmt.Sprintf("topic-%d", created.Add(1)))
+		return createTopic(ctx, clients[client], 1, fmt.Sprintf("topic-%d", created.Add(1)))
 	})
 }
 
-// topicNames returns the names of topics that have so many partitions in all, in groups that one request can create.
-func topicNames(prefix string, partitions int) iter.Seq[[]string] {
-	var names []string
-	for i := range partitions / topicSize {
-		names = append(names, fmt.Sprintf("%s-%d", prefix, i))
+// createLedTopic creates the first topic. The first broker leads all of its partitions.
+func (f *fleet) createLedTopic() ([]*partition, error) {
+	assignment := slices.DeleteFunc(f.placer.place(ledPartitions*len(f.brokers)), func(replicas []int32) bool {
+		return replicas[0] != firstBroker
+	})
+	if len(assignment) != ledPartitions {
+		return nil, fmt.Errorf("the first broker leads %d partitions, not %d", len(assignment), ledPartitions)
 	}
-	return slices.Chunk(names, createdAtOnce)
-}
-
-// createPartitions creates topics with so many partitions in all.
-func (f *fleet) createPartitions(prefix string, partitions int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	for names := range topicNames(prefix, partitions) {
-		if err := createTopics(ctx, f.client, topicSize, names...); err != nil {
-			return err
-		}
+	if err := f.createAssigned(assignedTopic("led", assignment)); err != nil {
+		return nil, err
 	}
-	return nil
-}
-
-// deleteTopics deletes what createPartitions has created.
-func (f *fleet) deleteTopics(prefix string, partitions int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	for names := range topicNames(prefix, partitions) {
-		q := kmsg.NewPtrDeleteTopicsRequest()
-		q.TimeoutMillis = int32(limit.Milliseconds())
-		for _, name := range names {
-			t := kmsg.NewDeleteTopicsRequestTopic()
-			t.Topic = &name
-			q.Topics = append(q.Topics, t)
-		}
-		r, err := f.client.Do(ctx, q)
-		if err != nil {
-			return err
-		}
-		resp := r.(*kmsg.DeleteTopicsResponse)
-		for _, t := range resp.Topics {
-			if err := failed(resp, t.ErrorCode); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return f.broker(firstBroker).partitions, f.assignDirectories()
 }
