@@ -16,12 +16,26 @@ fail() { echo "certificates.sh: $*" >&2; exit 1; }
 kind=$1 name=${2:-}
 command -v openssl >/dev/null || fail "install OpenSSL first"
 
+# Nothing is left to the defaults. With those of LibreSSL on macOS, a key has explicit curve parameters, and the CA
+# lacks CA:true. Java and Go refuse both.
+request() {
+  local log
+  log=$(openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:named_curve -nodes -sha256 \
+    -config <(echo "$settings") "$@" 2>&1) || fail "$log"
+}
+settings='[req]
+distinguished_name=name
+[name]
+[authority]
+basicConstraints=critical,CA:true
+keyUsage=critical,keyCertSign,cRLSign
+subjectKeyIdentifier=hash'
+
 if [ "$kind" = authority ]; then
   for file in authority.key authority.pem; do
     [ ! -e $file ] || fail "$PWD/$file exists. A new CA would invalidate all certificates."
   done
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sha256 -days 3650 -subj "/CN=Kafka authority" \
-    -addext keyUsage=critical,keyCertSign,cRLSign -keyout authority.key -out authority.pem 2>/dev/null
+  request -x509 -extensions authority -days 3650 -subj "/CN=Kafka authority" -keyout authority.key -out authority.pem
   chmod 644 authority.pem
   exit
 fi
@@ -48,8 +62,7 @@ esac
 # Replace the file atomically: a running node may read it at any time.
 new=$(mktemp -d ./new.XXXXXX)
 trap 'rm -rf "$new"' EXIT
-openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$name" \
-  -keyout "$new/key" -out "$new/request" 2>/dev/null
+request -subj "/CN=$name" -keyout "$new/key" -out "$new/request"
 openssl x509 -req -in "$new/request" -CA authority.pem -CAkey authority.key -set_serial "0x$(openssl rand -hex 16)" \
   -sha256 -days 365 -out "$new/certificate" 2>"$new/log" -extfile <(cat <<EXTENSIONS
 basicConstraints=critical,CA:false
