@@ -31,10 +31,14 @@ export RAPID_SEED ?= 1
 # Where `make build` puts the programs, and where there are some that run on this machine, to print the completions.
 BIN  = bin
 HOST = $(BIN)
-DOC  = $(DESTDIR)$(PREFIX)/share/doc/kstorage
 
-# The release of Go for `make dist`. It is fixed, so that everybody gets the same checksums.
-DIST_GO := go1.26.8
+# quote makes a directory one word of the shell, with a slash at its end. The shell still expands a leading ~/.
+quote = $(subst '~/,~/','$(subst ','\'',$(1))/')
+TOP = $(call quote,$(DESTDIR)$(PREFIX))
+DOC = $(TOP)share/doc/kstorage
+
+# The release of Go for `make dist` and the workflows. It is fixed, so that everybody gets the same checksums.
+DIST_GO = go$(shell cat .ci/.go-version)
 # Only the command line chooses a platform: build systems often have a PLATFORM in the environment.
 PLATFORM :=
 
@@ -46,27 +50,28 @@ help: ## Show this list.
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## Build the static binaries bin/kstorage and bin/kfeatures.
-	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN)/ ./cmd/...
+	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w -X main.version=$(VERSION)' \
+	  -o $(call quote,$(BIN)) ./cmd/...
 
 # It does not build: under sudo, go is often not on the PATH.
 install: ## After make build: install all below PREFIX (/usr/local), with DESTDIR in front.
-	install -d $(DOC)/docs $(DOC)/examples/secured $(addprefix $(DESTDIR)$(PREFIX)/,bin share/man/man1 \
-	  share/bash-completion/completions share/zsh/site-functions share/fish/vendor_completions.d)
-	install -m 755 $(BIN)/kstorage $(BIN)/kfeatures $(DESTDIR)$(PREFIX)/bin/
-	install -m 644 docs/man/kstorage.1 docs/man/kfeatures.1 $(DESTDIR)$(PREFIX)/share/man/man1/
+	install -d $(DOC)/docs $(DOC)/examples/secured $(TOP)bin $(TOP)share/man/man1 \
+	  $(TOP)share/bash-completion/completions $(TOP)share/zsh/site-functions $(TOP)share/fish/vendor_completions.d
+	install -m 755 $(call quote,$(BIN))kstorage $(call quote,$(BIN))kfeatures $(TOP)bin/
+	install -m 644 docs/man/kstorage.1 docs/man/kfeatures.1 $(TOP)share/man/man1/
 	install -m 644 *.md LICENSE $(DOC)/
 	install -m 644 docs/*.md docs/*.png docs/*.svg $(DOC)/docs/
 	install -m 644 examples/*.* $(DOC)/examples/
 	install -m 755 examples/roll.sh $(DOC)/examples/
 	install -m 644 examples/secured/*.properties $(DOC)/examples/secured/
 	install -m 755 examples/secured/*.sh $(DOC)/examples/secured/
-	for p in kstorage kfeatures; do \
-	  $(HOST)/$$p completion bash >$(DESTDIR)$(PREFIX)/share/bash-completion/completions/$$p && \
-	  $(HOST)/$$p completion zsh >$(DESTDIR)$(PREFIX)/share/zsh/site-functions/_$$p && \
-	  $(HOST)/$$p completion fish >$(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/$$p.fish || exit 1; \
+	umask 022 && for p in kstorage kfeatures; do \
+	  $(call quote,$(HOST))$$p completion bash >$(TOP)share/bash-completion/completions/$$p && \
+	  $(call quote,$(HOST))$$p completion zsh >$(TOP)share/zsh/site-functions/_$$p && \
+	  $(call quote,$(HOST))$$p completion fish >$(TOP)share/fish/vendor_completions.d/$$p.fish || exit 1; \
 	done
 
-dist: export GOTOOLCHAIN := $(DIST_GO)
+dist: export GOTOOLCHAIN = $(DIST_GO)
 dist: ## Build a release's archives, packages and images in dist/; PLATFORM=linux/amd64 builds only one platform.
 	$(GO) -C release test ./...
 	$(GO) -C release run . $(TAGS) '$(PLATFORM)'
@@ -78,10 +83,10 @@ check: lint test ## Run the linters and the quick tests.
 
 TEST = $(GO) test $(if $(RACE),-race) -p $(JOBS) -timeout 30m -tags $(TAGS)
 
-test: ## Run the quick tests; needs Go, bash, curl and OpenSSL. RACE=1 adds the race detector, and needs a C compiler.
+test: ## Run the quick tests. RACE=1 adds the race detector, and needs a C compiler.
 	$(TEST) -short $(PKG)
 
-test-all: ## Run all tests that need no more than make test does.
+test-all: ## Run all tests that need no Java; needs curl and OpenSSL.
 	$(TEST) $(PKG)
 
 service: build ## Run the systemd unit in a container; needs root and systemd-nspawn (Debian: systemd-container).
@@ -111,7 +116,7 @@ lint: gofmt ## Run gofmt, vet and staticcheck on all code, and check its style a
 	$(GO) -C release test -count=1 ./licences ./api
 	cd bench/rivals && $(GO) vet -tags bench ./... && "$$($(GO) -C ../.. tool -n staticcheck)" -tags bench ./...
 
-vuln: export GOTOOLCHAIN := $(DIST_GO)
+vuln: export GOTOOLCHAIN = $(DIST_GO)
 vuln: ## Look for known vulnerabilities in the code, its modules and Go itself; needs access to vuln.go.dev.
 	for module in . release bench/rivals; do \
 	  $(GO) -C $$module run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -tags $(TAGS),interop,bench ./... || exit 1; \

@@ -3,7 +3,6 @@ package pages
 import (
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -21,16 +20,6 @@ var (
 )
 
 func TestLinks(t *testing.T) { checkLinks(t, root) }
-
-// checkInstalled checks the copy of the manual that make install writes.
-func checkInstalled(t *testing.T, programs string) {
-	prefix := t.TempDir()
-	install := exec.Command("make", "-C", root, "install", "BIN="+programs, "DESTDIR=", "PREFIX="+prefix)
-	if out, err := install.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	checkLinks(t, filepath.Join(prefix, "share/doc/kstorage"))
-}
 
 // checkLinks checks the relative links of the manual below top.
 func checkLinks(t *testing.T, top string) {
