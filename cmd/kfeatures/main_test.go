@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -18,7 +17,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	os.Setenv("GORACE", "atexit_sleep_ms=0") // else a program with the race detector sleeps a second before it ends
 	nodetest.DropPowerOverFiles()
 	flag.Set("test.parallel", "8") // they wait for timeouts, most of the time
 	testscript.Main(m, map[string]func(){program: main, kafkaName: main})

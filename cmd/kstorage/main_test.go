@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"strconv"
-	"syscall"
 	"testing"
 	"time"
 
@@ -19,10 +18,7 @@ import (
 var calledAs = os.Args[0]
 
 func TestMain(m *testing.M) {
-	// With the race detector, a program sleeps for a second before it ends, and the tests run about two thousand.
-	os.Setenv("GORACE", "atexit_sleep_ms=0")
 	nodetest.DropPowerOverFiles()
-	syscall.Umask(0o022)
 	flag.Set("test.parallel", "8") // the scripts wait for their nodes, most of the time
 	program := func() { os.Exit(run(os.Args[1:], testWorld())) }
 	testscript.Main(m, map[string]func(){
@@ -39,7 +35,6 @@ func TestMain(m *testing.M) {
 func testWorld() cli.World {
 	w := cli.Machine()
 	w.CalledAs = calledAs
-	w.Root = withoutKafka{w.Root}
 	w.LocalHostName = func() string { return "localhost" }
 	if seed, err := strconv.ParseUint(os.Getenv("KSTORAGE_TEST_SEED"), 10, 8); err == nil {
 		w.Random = rand.NewChaCha8([32]byte{byte(seed)})

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"kstorage/internal/base/rootdir"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
 )
@@ -46,7 +47,7 @@ func Machine() World {
 		Now:           time.Now,
 		Random:        rand.Reader,
 		LocalHostName: config.LocalHostName,
-		Root:          os.DirFS("/"),
+		Root:          rootdir.FS,
 		WorkingDir:    workingDir,
 	}
 }

@@ -56,7 +56,7 @@ func runInNamespaces(t *testing.T, p plan) {
 	}
 	kstorage := os.Getenv("INTEROP_KSTORAGE")
 	if kstorage == "" {
-		kstorage, err = programs.BuildStatic(dir, "kstorage")
+		kstorage, err = programs.BuildShipped(dir, "kstorage")
 	}
 	if err != nil {
 		t.Fatal(err)

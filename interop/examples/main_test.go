@@ -74,7 +74,7 @@ func runOuter(m *testing.M) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	program, err = programs.BuildStatic(dir, "kstorage")
+	program, err = programs.BuildShipped(dir, "kstorage")
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,6 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	os.Setenv("GORACE", "atexit_sleep_ms=0") // by default the race detector sleeps for a second at exit
 	if code, ran := withOwnMounts(); ran {
 		os.Exit(code)
 	}

@@ -3,12 +3,9 @@
 package chaos
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -31,16 +28,14 @@ func buildFaulty(dir string) (string, error) {
 	if !found {
 		return "", fmt.Errorf("%s has no %q: update buildFaulty", settings, defaults)
 	}
-	patched, overlay := filepath.Join(dir, "settings.go"), filepath.Join(dir, "overlay.json")
-	files, err := json.Marshal(struct{ Replace map[string]string }{map[string]string{
-		"../../../cmd/kstorage/main.go": "testdata/faulty/main.go", settings: patched,
-	}})
-	err = errors.Join(err, os.WriteFile(overlay, files, 0o644),
-		os.WriteFile(patched, []byte(before+defaults+"; c.MinRetentionMillis = 0"+after), 0o644))
+	faultyMain, err := os.ReadFile("testdata/faulty/main.go")
 	if err != nil {
 		return "", err
 	}
-	return programs.Build(dir, "kstorage", "-overlay="+overlay)
+	return programs.BuildPatched(dir, "kstorage", map[string]string{
+		"../../../cmd/kstorage/main.go": string(faultyMain),
+		settings:                        before + defaults + "; c.MinRetentionMillis = 0" + after,
+	})
 }
 
 // TestLaggingNodeFetchesSnapshot shows that the nodes of TestChaos cut their logs under a node that has a fault.

@@ -8,10 +8,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"kstorage/internal/testing/tier"
 )
 
 // TestCertificates runs examples/secured/certificates.sh as people may run it by mistake.
 func TestCertificates(t *testing.T) {
+	tier.Long(t)
 	script, err := filepath.Abs(root + "examples/secured/certificates.sh")
 	check(t, err)
 	dir := t.TempDir()

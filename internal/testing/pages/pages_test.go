@@ -83,10 +83,8 @@ func read(t *testing.T, file string) string {
 }
 
 func TestPages(t *testing.T) {
-	for _, program := range []string{"bash", "curl", "make", "openssl"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Fatalf("the pages need %s: %v", program, err)
-		}
+	if _, err := exec.LookPath("openssl"); err != nil && !testing.Short() {
+		t.Fatalf("the pages in docs need OpenSSL: %v", err)
 	}
 	bin := build(t)
 	t.Run("installed", func(t *testing.T) { checkInstalled(t, bin) })

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"kstorage/internal/base/shell"
 	"kstorage/internal/testing/cluster"
 )
 
@@ -78,14 +79,14 @@ func (r *runner) trouble() string { return filepath.Join(r.outputs, "trouble") }
 func (r *runner) script(steps []step) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "set -e\nexport PAGE_ADDRESS=%s\n%s\n", r.address, sudo)
-	fmt.Fprintf(&b, "cp -r %s examples\nsed -i s/localhost/%s/g examples/*.properties\n", r.examples, r.address)
+	fmt.Fprintf(&b, "cp -r %s examples\nsed -i s/localhost/%s/g examples/*.properties\n", quoted(r.examples), r.address)
 	for i, s := range steps {
-		fmt.Fprintf(&b, "exec >%s 2>&1\n", r.file(i))
+		fmt.Fprintf(&b, "exec >%s 2>&1\n", quoted(r.file(i)))
 		for name := range strings.SplitSeq(s.machines, ",") {
 			m := machine{name: name, address: r.address}
 			if name != "" {
 				m.root = filepath.Join(r.dir, name)
-				fmt.Fprintf(&b, newMachine, m.root, name, r.programs, r.examples)
+				fmt.Fprintf(&b, newMachine, quoted(m.root), name, quoted(r.programs), quoted(r.examples))
 			}
 			text := m.here(s.commands)
 			if s.exit != "" {
@@ -96,11 +97,14 @@ func (r *runner) script(steps []step) string {
 			}
 			b.WriteString(text)
 		}
-		fmt.Fprintf(&b, "\n: >%s.done\n", r.file(i))
+		fmt.Fprintf(&b, "\n: >%s.done\n", quoted(r.file(i)))
 	}
-	fmt.Fprintf(&b, "[ -z \"$(jobs -rp)\" ] || echo the page leaves processes running >>%s\n", r.trouble())
+	fmt.Fprintf(&b, "[ -z \"$(jobs -rp)\" ] || echo the page leaves processes running >>%s\n", quoted(r.trouble()))
 	return b.String()
 }
+
+// quoted returns a path as one word of bash.
+func quoted(path string) string { return shell.Program(path).String() }
 
 const (
 	// sudo runs COMMAND of `sudo -u USER COMMAND...` as the current user. It does not change owners of files.

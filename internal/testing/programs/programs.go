@@ -6,30 +6,40 @@ package programs
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strings"
+
+	_ "kstorage/internal/testing/isolated" // a program inherits the variables and the umask of its test
 )
 
 // Build puts the program kstorage or kfeatures into dir, and returns its path. The program has the build tags of the
-// running test, and the race detector if the test has it. flags are more options of go build.
+// running test, and the race detector if the test has it. It has the root directory of package isolated. flags are more
+// options of go build.
 //
 // Call it during a test: only then does go test run the test again when the program has changed. A package that calls
 // it in TestMain, as interop does, needs -count=1.
 func Build(dir, name string, flags ...string) (string, error) {
 	b := builder{flags: append(inherited("-tags", "-trimpath", "-race"), flags...)}
-	return b.build(dir, name)
+	return b.buildIsolated(dir, name, nil)
 }
 
-// BuildStatic is Build for the program as it is shipped: without cgo, and without the race detector, which needs
-// several times the memory.
-func BuildStatic(dir, name string) (string, error) {
-	b := builder{flags: append(inherited("-tags", "-trimpath"), "-race=false"), env: []string{"CGO_ENABLED=0"}}
-	return b.build(dir, name)
+// BuildPatched is Build with other texts for some Go files. patches has these texts by the paths of the files.
+func BuildPatched(dir, name string, patches map[string]string) (string, error) {
+	b := builder{flags: inherited("-tags", "-trimpath", "-race")}
+	return b.buildIsolated(dir, name, patches)
 }
+
+// BuildStatic is Build without cgo, and without the race detector, which needs several times the memory.
+func BuildStatic(dir, name string) (string, error) { return static().buildIsolated(dir, name, nil) }
+
+// BuildShipped is BuildStatic with the real root directory. It is for a test that gives the program a machine of its
+// own, such as a container.
+func BuildShipped(dir, name string) (string, error) { return static().build(dir, name) }
 
 // Test runs one test of a program, with one more variable in its environment.
 func Test(name, test, variable string) error {
@@ -56,14 +66,37 @@ func inherited(names ...string) []string {
 // builder has what go needs beside the environment of the test.
 type builder struct{ flags, env []string }
 
-func (b builder) build(dir, name string) (string, error) {
+func static() builder {
+	return builder{flags: append(inherited("-tags", "-trimpath"), "-race=false"), env: []string{"CGO_ENABLED=0"}}
+}
+
+func (b builder) buildIsolated(dir, name string, patches map[string]string) (string, error) {
+	mainDir, err := b.goCommand("list", "-find", "-f", "{{.Dir}}", "kstorage/cmd/"+name)
+	if err != nil {
+		return "", err
+	}
+	sources := map[string]string{filepath.Join(strings.TrimSpace(mainDir), "isolation.go"): isolation}
+	maps.Copy(sources, patches)
+	scratch, err := os.MkdirTemp("", "kstorage-overlay-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(scratch)
+	overlay, err := writeOverlay(scratch, sources)
+	if err != nil {
+		return "", err
+	}
+	return b.build(dir, name, overlay)
+}
+
+func (b builder) build(dir, name string, flags ...string) (string, error) {
 	pkg := "kstorage/cmd/" + name
 	if err := b.dependOn(pkg); err != nil {
 		return "", err
 	}
 	// Instead of the program, go runs `cp EXECUTABLE path`.
 	path := filepath.Join(dir, name)
-	_, err := b.goCommand("run", "-exec=cp", pkg, path)
+	_, err := b.goCommand("run", append(flags, "-exec=cp", pkg, path)...)
 	return path, err
 }
 

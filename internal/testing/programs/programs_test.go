@@ -18,6 +18,7 @@ func inModule(t *testing.T) {
 	write(t, "go.mod", "module kstorage\n\ngo 1.26\n")
 	write(t, "cmd/kstorage/main.go", `package main; import "kstorage/word"; func main() { print(word.Word) }`)
 	write(t, "word/word.go", `package word; const Word = "old"`)
+	write(t, "internal/testing/isolated/isolated.go", `package isolated; func init() { print("isolated ") }`)
 }
 
 func write(t *testing.T, name, text string) {
@@ -46,12 +47,12 @@ func checkPrints(t *testing.T, want string) {
 func TestBuildFollowsTheSource(t *testing.T) {
 	tier.Long(t)
 	inModule(t)
-	checkPrints(t, "old")
+	checkPrints(t, "isolated old")
 
 	write(t, "word/word.go", `package word; const Word = "new"`)
 	var builds sync.WaitGroup
 	for range 3 {
-		builds.Go(func() { checkPrints(t, "new") })
+		builds.Go(func() { checkPrints(t, "isolated new") })
 	}
 	builds.Wait()
 

@@ -41,7 +41,7 @@ func breakableIn(path string) func(text string) []string {
 		return inMarkdown
 	case strings.HasSuffix(name, ".go") && !recorded:
 		return inGo
-	case name == "Makefile", path == ".ci/run":
+	case name == "Makefile", strings.HasPrefix(path, ".ci/"):
 		return func(text string) []string { return strings.Split(text, "\n") }
 	}
 	return nil

@@ -1,10 +1,14 @@
 // Package tier divides the tests. go test -short runs the quick tier, and a plain go test runs all tests.
 package tier
 
-import "testing"
+import (
+	"testing"
 
-// Long leaves a test out of the quick tier. It is for a test that takes about a second or more, or whose result depends
-// on real time.
+	_ "kstorage/internal/testing/isolated" // for the tests of both tiers
+)
+
+// Long leaves a test out of the quick tier. It is for a test that takes about a second or more, whose result depends on
+// real time, or that needs more than Go, make and Debian's essential packages.
 func Long(t testing.TB) {
 	t.Helper()
 	if testing.Short() {

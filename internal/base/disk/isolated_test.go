@@ -1,0 +1,3 @@
+package disk
+
+import _ "kstorage/internal/testing/isolated"

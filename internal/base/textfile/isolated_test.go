@@ -1,0 +1,3 @@
+package textfile
+
+import _ "kstorage/internal/testing/isolated"

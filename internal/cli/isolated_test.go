@@ -1,0 +1,3 @@
+package cli
+
+import _ "kstorage/internal/testing/isolated"

@@ -1,0 +1,3 @@
+package security
+
+import _ "kstorage/internal/testing/isolated"

@@ -1,0 +1,3 @@
+package kerberos
+
+import _ "kstorage/internal/testing/isolated"

@@ -1,0 +1,3 @@
+package oauth
+
+import _ "kstorage/internal/testing/isolated"

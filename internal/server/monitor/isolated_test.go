@@ -1,0 +1,3 @@
+package monitor
+
+import _ "kstorage/internal/testing/isolated"

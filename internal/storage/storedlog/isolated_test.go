@@ -1,0 +1,3 @@
+package storedlog
+
+import _ "kstorage/internal/testing/isolated"

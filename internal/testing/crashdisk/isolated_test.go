@@ -1,0 +1,3 @@
+package crashdisk
+
+import _ "kstorage/internal/testing/isolated"

@@ -1,0 +1,3 @@
+package nodetest
+
+import _ "kstorage/internal/testing/isolated"

@@ -1,0 +1,3 @@
+package autoformat
+
+import _ "kstorage/internal/testing/isolated"
