@@ -126,11 +126,24 @@ Example:` + mainJob + `
 			"status":     {optionCanStop, optionAllowDowntime, optionPlanElections, optionLostDisks},
 			"unregister": {optionForce, optionBrokerOnly},
 		},
-		Bare: map[string]cli.BareOption{
-			"start": {Name: cli.Config},
-			// Without --auto, format takes only the arguments of Kafka's tool.
-			"format": {Name: cli.Config, OnlyWith: optionAuto},
-		},
+		Bare:    s.bareFiles(),
 		Logging: []string{"start"},
 	}
+}
+
+// bareFiles returns the commands that take the file of --config as their argument.
+func (s *session) bareFiles() map[string]cli.BareOption {
+	file := cli.BareOption{Name: cli.Config}
+	if s.ForKafka() { // without --auto, Kafka's commands take only the arguments of Kafka's tool
+		return map[string]cli.BareOption{"start": file, "format": {Name: cli.Config, OnlyWith: optionAuto}}
+	}
+	return map[string]cli.BareOption{"start": file, "format": file, "info": file}
+}
+
+// fileUsage is how the usage of format and info names the file.
+func (s *session) fileUsage() string {
+	if s.ForKafka() {
+		return "--config FILE"
+	}
+	return "[--config] FILE"
 }

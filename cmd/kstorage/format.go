@@ -55,12 +55,12 @@ docs/without-cluster-id.md has the downgrade that lets Kafka nodes join.
 	return &urfave.Command{
 		Name:  "format",
 		Usage: "Format the log directories of a node.",
-		UsageText: `kstorage format --auto FILE [OPTIONS]
-kstorage format --config FILE [OPTIONS]
-kstorage format --config FILE --cluster-id-from-quorum [OPTIONS]
-kstorage format --config FILE --standalone [OPTIONS]
-kstorage format --config FILE --initial-controllers LIST [OPTIONS]
-kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
+		UsageText: fmt.Sprintf(`kstorage format --auto FILE [OPTIONS]
+kstorage format %[1]s [OPTIONS]
+kstorage format %[1]s --cluster-id-from-quorum [OPTIONS]
+kstorage format %[1]s --standalone [OPTIONS]
+kstorage format %[1]s --initial-controllers LIST [OPTIONS]
+kstorage format %[1]s --no-initial-controllers [OPTIONS]`, s.fileUsage()),
 		Flags: append(s.ConfigFlags(&o.ConfigOptions),
 			clusterID,
 			s.Switch(&o.ignoreFormatted, urfave.BoolFlag{Name: "ignore-formatted", Aliases: []string{"g"},

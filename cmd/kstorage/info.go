@@ -28,7 +28,7 @@ func (s *session) infoCommand() *urfave.Command {
 	return &urfave.Command{
 		Name:      "info",
 		Usage:     "Show how the log directories of a node are formatted.",
-		UsageText: "kstorage info --config FILE",
+		UsageText: "kstorage info " + s.fileUsage(),
 		Flags:     s.ConfigFlags(o),
 		Description: `The exit code is 0 if all directories are formatted, and belong to this node and to
 one cluster. Otherwise it is 1. A controller that was started without being formatted counts as unformatted
