@@ -58,6 +58,15 @@ func PendingDowngrade(image *metadata.Image) (ids []int32) {
 	return slices.Compact(ids)
 }
 
+// AwaitsDowngrade reports whether PendingDowngrade has this node.
+func AwaitsDowngrade(image *metadata.Image, id int32) bool {
+	if c := image.Controller(id); c != nil && pendingOffset(c.Features) != "" {
+		return true
+	}
+	b := image.Broker(id)
+	return b != nil && pendingOffset(b.Features) != ""
+}
+
 // ReportedPending returns the PendingDowngrade that the active controller had when it got the request.
 func ReportedPending(r *kmsg.UpdateFeaturesResponse) (ids []int32) {
 	r.UnknownTags.Each(func(tag uint32, value []byte) {

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"log/slog"
 	"slices"
 
 	"kstorage/internal/kraft/metadata"
@@ -13,20 +12,23 @@ import (
 // downgrade makes a node's files readable for Kafka after the cluster has left 4.4-KIP1262:
 //
 //  1. The log is marked, before any snapshot can hide the downgrade from a restarted node.
-//  2. meta.properties becomes version 1 in every directory.
+//  2. meta.properties becomes version 1 in every directory that is online.
 //  3. A snapshot is written that ends after the level's record. It has no ClusterIdRecord.
 //  4. The log is purged below that snapshot, and the mark is removed.
 //
 // Each step can be repeated, and one that fails is. Steps 2 to 4 wait until the node has caught up, because an upgrade
 // may follow.
 //
+// An offline data directory that keeps version 2 holds up no step. Otherwise the log would keep its ClusterIdRecord,
+// and as the leader this node would withhold the metadata from Kafka. The directory only delays the node's report.
+//
 // A controller that was formatted for 4.4-KIP1262 takes the same steps if its cluster has begun at another level. Its
 // zero checkpoint still proposes a ClusterIdRecord. That file also has the voters, so only a snapshot can replace it.
 type downgrade struct {
 	log      *raftlog.Log
-	logger   *slog.Logger
 	clock    Clock
 	failures *failureLog
+	progress downgradeLog
 
 	offset          raft.Offset // of the newest downgrade record that this process has seen
 	hasProposal     bool        // the zero checkpoint has a ClusterIdRecord, and no step has begun for it
@@ -72,9 +74,10 @@ func (d *downgrade) observe(image *metadata.Image, canConvert bool) (err error) 
 	return err
 }
 
-// rewriteProperties is step 2.
-func (d *downgrade) rewriteProperties(storage Storage) (err error) {
+// rewriteProperties is step 2. awaited reports that the active controller waits for this node's report.
+func (d *downgrade) rewriteProperties(storage Storage, awaited bool) (err error) {
 	d.staleProperties, err = d.try(storage.DowngradeProperties)
+	d.progress.update(storage, d.unfinished(), awaited)
 	return err
 }
 
@@ -99,6 +102,6 @@ func (d *downgrade) purged(logStart raft.Offset) error {
 		return err
 	}
 	d.retry = backoff{}
-	d.logger.Info("Downgrade finished: Apache Kafka can read the directories of this node", "logStartOffset", logStart)
+	d.progress.logStart = logStart
 	return nil
 }

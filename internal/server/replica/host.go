@@ -34,6 +34,8 @@ type Storage interface {
 	PersistClusterID(id string) error
 	// DowngradeProperties rewrites those that are not of version 1.
 	DowngradeProperties() error
+	// UnconvertedDirs returns the offline directories, which DowngradeProperties skips, that have or may have version 2.
+	UnconvertedDirs() (version2, unreadable []string)
 	// MarkLog notes outside the log that it has a committed and durable record.
 	MarkLog()
 	// PropertiesFile names meta.properties of the metadata directory, for errors.

@@ -132,6 +132,7 @@ func (n *testNode) AfterEffect(raft.Effect)             {}
 func (n *testNode) Post(task Task)                      { n.queue = append(n.queue, task) }
 func (n *testNode) Background(work func() Task)         { n.Post(work()) }
 func (n *testNode) DowngradeProperties() error          { return n.propertiesErr }
+func (n *testNode) UnconvertedDirs() (_, _ []string)    { return nil, nil }
 func (n *testNode) MarkLog()                            {}
 func (n *testNode) ClusterID() string                   { return n.clusterID }
 func (n *testNode) PropertiesFile() string              { return "meta.properties" }

@@ -35,7 +35,7 @@ func NewMetadata(cfg Config, host MetadataHost, recovered []raft.Snapshot) (*Met
 		loader:    newLoader(cfg.Log, cfg.Snapshots, host.Now()),
 		identity:  identity{storage: cfg.Storage, logger: cfg.Logger, clusterID: cfg.Storage.ClusterID()},
 		snapshots: snapshots{log: cfg.Log, host: host, logger: cfg.Logger, failures: failures},
-		downgrade: downgrade{log: cfg.Log, logger: cfg.Logger, clock: host, failures: failures},
+		downgrade: downgrade{log: cfg.Log, clock: host, failures: failures, progress: downgradeLog{logger: cfg.Logger}},
 		bootstrap: bootstrap{records: cfg.Bootstrap},
 		events:    eventLog{logger: cfg.Logger},
 	}
@@ -188,7 +188,7 @@ func (m *Metadata) reconcile(image *metadata.Image) error {
 		return m.identity.checkLevel(version)
 	case m.identity.clusterID != "" && !version.SupportsClusterID():
 		// The node may have skipped the downgrade's record with a fetched snapshot.
-		return m.downgrade.rewriteProperties(m.cfg.Storage)
+		return m.downgrade.rewriteProperties(m.cfg.Storage, controller.AwaitsDowngrade(image, m.cfg.Controller.NodeID))
 	}
 	m.downgrade.staleProperties = false
 	return nil
@@ -196,10 +196,11 @@ func (m *Metadata) reconcile(image *metadata.Image) error {
 
 func (m *Metadata) publish() {
 	q, image := &m.quorum, m.loader.Image()
+	version2, _ := m.cfg.Storage.UnconvertedDirs()
 	m.host.Publish(View{
 		Leader: q.leader, LastLeader: q.lastLeader, Voters: q.voters, AwaitedVoters: q.awaits,
 		ClusterID: m.identity.clusterID, Image: image, Levels: q.finalizedLevels(image), CaughtUp: m.loader.caughtUp(),
-		Downgrading: m.downgrade.unfinished(),
+		Downgrading: m.downgrade.unfinished(), KeepsVersion2: len(version2) > 0,
 	})
 }
 

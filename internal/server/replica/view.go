@@ -21,6 +21,7 @@ type View struct {
 	CaughtUp      bool             // the image has a metadata.version, and all that the leader is known to have committed
 	Loaded        bool             // the node has caught up at least once
 	Downgrading   bool             // the cluster has left 4.4-KIP1262, but the files of this node have not
+	KeepsVersion2 bool             // an offline data directory has a meta.properties that Kafka cannot read
 
 	replaced chan struct{}
 }
@@ -36,7 +37,7 @@ func (v *View) KafkaCanRead() bool {
 // Announce returns the features with which this node registers, given those of its registration in the image. due
 // reports that it must register again, to report that it has finished a downgrade.
 func (v *View) Announce(supported, registered []features.Range) (ranges []features.Range, due bool) {
-	return controller.Announce(supported, registered, v.CaughtUp && v.KafkaCanRead())
+	return controller.Announce(supported, registered, v.CaughtUp && v.KafkaCanRead() && !v.KeepsVersion2)
 }
 
 // Views holds the newest view. The zero value has none.

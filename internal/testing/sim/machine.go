@@ -283,6 +283,9 @@ func (m *machine) DowngradeProperties() error {
 	return nil
 }
 
+// UnconvertedDirs returns none, because a machine has only its metadata directory.
+func (m *machine) UnconvertedDirs() (version2, unreadable []string) { return nil, nil }
+
 // readLog reads the whole log.
 func readLog(log *raftlog.Log, r raft.Recovered) ([]raft.Batch, error) {
 	var batches []raft.Batch

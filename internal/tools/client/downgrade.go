@@ -38,6 +38,7 @@ func (f Features) WaitDowngraded(ctx context.Context) error {
 	err := f.cluster.retry(ctx, task{doing: "confirm the downgrade on every node"}, f.checkDowngraded)
 	if errors.Is(err, errDowngradePending) {
 		setFix(err, fmt.Sprintf("run %v on these nodes, or unregister those that are gone, then repeat this command\n"+
+			"if such a node runs already, its log names any directory that it cannot rewrite\n"+
 			"until then, Kafka cannot start on their directories", shell.Kstorage("start")))
 	}
 	return err

@@ -93,7 +93,13 @@ func (st *Storage) write(dirs []*logDir) error {
 		files = append(files, logdir.File{Dir: d.Path, Properties: d.next})
 		byPath[d.Path] = d
 	}
-	fail := func(dir string, err *metaprops.DirError) error { return st.fail(byPath[dir], "", "", err) }
+	fail := func(dir string, err *metaprops.DirError) error {
+		d := byPath[dir]
+		if d.State == metaprops.Empty { // the file is in place if only the last sync has failed
+			d.Dir = metaprops.Load([]string{dir}, "", st.fs).Dirs[0]
+		}
+		return st.fail(d, "", "", err)
+	}
 	done, err := logdir.Write(st.fs, st.config.MetadataDir, files, st.now(), fail)
 	for _, path := range done {
 		d := byPath[path]
@@ -142,6 +148,25 @@ func (st *Storage) DowngradeProperties() error {
 		return nil
 	}
 	return st.write(dirs)
+}
+
+// UnconvertedDirs returns the offline directories that were last known to have version 2, and those whose
+// meta.properties could not be read. DowngradeProperties skips them until the node restarts.
+func (st *Storage) UnconvertedDirs() (version2, unreadable []string) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for _, d := range st.dirs {
+		if d.offline == nil {
+			continue
+		}
+		switch {
+		case d.State == metaprops.Failed:
+			unreadable = append(unreadable, d.Path)
+		case d.Properties.Version == metaprops.V2:
+			version2 = append(version2, d.Path)
+		}
+	}
+	return version2, unreadable
 }
 
 // logSuffixes end the names of a metadata log's files, including Kafka's.
