@@ -82,13 +82,7 @@ func TestRoll(t *testing.T) {
 		t.Errorf("the second run has changed the levels:\n%s", after)
 	}
 	// A Kafka voter reports its support to a new leader only after some seconds.
-	eventually(t, "the voters' support of kraft.version 1", func() error {
-		r := runThrough(t, c.admin, "kfeatures upgrade --feature kraft.version=1 --dry-run")
-		if strings.Contains(r.stdout, "not all of the voters support it") {
-			return errors.New(r.stdout)
-		}
-		return nil
-	})
+	runThrough(t, c.admin, "kfeatures upgrade --feature kraft.version=1 --dry-run --timeout 4m").require(t, 0, "can be")
 	c.both(t, 0, `WARNING: kraft.version=1 cannot be undone`, "kfeatures upgrade --release-version 4.4 --dry-run")
 	runThrough(t, c.admin, "kfeatures upgrade --feature kraft.version=1").require(t, 0, "was upgraded to 1")
 }

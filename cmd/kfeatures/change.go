@@ -42,21 +42,22 @@ func (s *session) upgradeCommand(cluster *cli.ClusterOptions) *urfave.Command {
 			s.waitFlag(o),
 			s.TimeoutFlag(cluster),
 		),
-		Description: fmt.Sprintf(`Every node of the cluster must support the new levels. The command warns about changes
-that cannot be undone. Before it makes a static quorum dynamic, it lets the cluster validate all levels. If it
-fails, its output says which levels were raised anyway: Kafka 3.9 accepts or refuses each feature separately.
+		Description: fmt.Sprintf(`Every node of the cluster must support the new levels. If the leader has not heard
+from each voter yet, the command waits for up to 10s, or longer with --wait or --timeout. If it fails, its output
+says which levels were raised anyway: Kafka 3.9 accepts or refuses each feature separately.
 
 --latest raises metadata.version, and each feature that has a higher default in the new release. It does not
 change kraft.version, or features that you have disabled. It enables eligible leader replicas only if it can
 see that this lowers min.insync.replicas on no broker.
 
 With --latest, the exit code is also 0 if there is nothing to raise, or if a node with an older release blocks
-the upgrade. The output says which of the two it is.
+the upgrade.
 
 The upgrade to %s commits the cluster id to the metadata log, as a ClusterIdRecord. New nodes then learn
 the id, and need no format.
 
-Apache Kafka cannot join a cluster at that level, so --latest never chooses it. A downgrade to 4.4 leaves it again.
+Apache Kafka cannot join a cluster at that level, so --latest never chooses it. A downgrade to 4.4 lets
+Kafka 4.4 or newer join.
 
 Example:
   kfeatures --bootstrap-server localhost:9092 upgrade --release-version 4.4 --dry-run

@@ -30,7 +30,7 @@ func (s *session) update(ctx context.Context, o *changeOptions) error {
 	sortLevels(wanted)
 	addresses, err := cluster.Features().AskAddresses(ctx)
 	if err != nil {
-		return s.report(ctx, o, cluster, wanted, nil, err)
+		return s.report(ctx, o, cluster, undecided(wanted, err))
 	}
 	if split := health.Split(addresses); split != nil {
 		return split
@@ -43,16 +43,17 @@ func (s *session) update(ctx context.Context, o *changeOptions) error {
 
 // lower is downgrade and disable.
 func (s *session) lower(ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level) error {
-	wanted, err := o.downgradeTo(wanted).Prepare(ctx, cluster)
+	before, wanted, err := o.downgradeTo(wanted).Prepare(ctx, cluster)
 	if err != nil {
-		return s.report(ctx, o, cluster, wanted, nil, err)
+		return s.report(ctx, o, cluster, undecided(wanted, err))
 	}
 	kind := client.SafeDowngrade
 	if o.unsafe.On {
 		kind = client.UnsafeDowngrade
 	}
-	refused, err := cluster.Features().Update(ctx, wanted, kind, o.dryRun.On)
-	return s.report(ctx, o, cluster, wanted, refused, err)
+	u := levelUpdate{before: before, wanted: wanted}
+	u.Refused, u.Err = cluster.Features().Update(ctx, wanted, kind, o.dryRun.On)
+	return s.report(ctx, o, cluster, u)
 }
 
 func (o *changeOptions) downgradeTo(levels []features.Level) client.Downgrade {
@@ -63,13 +64,24 @@ func sortLevels(levels []features.Level) {
 	slices.SortFunc(levels, func(a, b features.Level) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// report prints the outcome of an update, and waits if --wait is given. refused has an error or nil for each level. It
-// is ignored if err is set, which means that the cluster has not decided.
-func (s *session) report(
-	ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level, refused []error, err error,
-) error {
-	if err != nil {
-		refused = slices.Repeat([]error{client.UpdateReason(err)}, len(wanted))
+// levelUpdate is a request for levels, with its outcome.
+type levelUpdate struct {
+	before []features.Level // what the cluster had; nil if it did not respond
+	wanted []features.Level
+	client.Outcome
+}
+
+// undecided returns an update that has failed before it was sent.
+func undecided(wanted []features.Level, err error) levelUpdate {
+	return levelUpdate{wanted: wanted, Outcome: client.Outcome{Err: err}}
+}
+
+// report prints the outcome of an update, and waits if --wait is given.
+func (s *session) report(ctx context.Context, o *changeOptions, cluster *client.Cluster, u levelUpdate) error {
+	wanted := u.wanted
+	refused := u.Refused
+	if u.Err != nil {
+		refused = slices.Repeat([]error{client.UpdateReason(u.Err)}, len(wanted))
 	}
 	var out strings.Builder
 	failed := 0
@@ -85,8 +97,12 @@ func (s *session) report(
 			Verbatim: true,
 			What:     fmt.Sprintf("%d out of %d operation(s) failed.", failed, len(wanted)),
 		}
+		if s.Command == upgrade && client.DropsClusterID(u.before, wanted) {
+			total.Fix = fmt.Sprintf("the cluster is at %v, which is above %v; %s",
+				features.KIP1262, features.BaseOfKIP1262, s.howKafkaCanJoin())
+		}
 		printErr := s.printUpdate(document, out.String())
-		return errors.Join(printErr, total, s.explain(err))
+		return errors.Join(printErr, total, u.Obstacle, s.explain(u.Err))
 	}
 	if s.Command == upgrade && client.ExcludesKafka(wanted) && !o.dryRun.On {
 		document.ClusterID = cluster.ID()
@@ -94,21 +110,21 @@ func (s *session) report(
 	if document.ClusterID != "" {
 		fmt.Fprintf(&out, "The cluster id %s is committed to the metadata log.\n", s.Field(document.ClusterID))
 	}
-	if !o.wait.On {
-		return s.printUpdate(document, out.String())
+	if s.JSON && o.wait.On { // the document has the result of the wait
+		return s.wait(ctx, o, cluster, wanted, document)
 	}
-	return s.wait(ctx, o, cluster, wanted, document, out.String())
+	err := s.printUpdate(document, out.String())
+	s.hintChanges(o, u)
+	if !o.wait.On {
+		return err
+	}
+	return errors.Join(err, s.wait(ctx, o, cluster, wanted, document))
 }
 
-// wait waits until every broker, or every controller, reports the change. It first prints lines, which are its result.
+// wait waits until every broker, or every controller, reports the change, and prints these nodes.
 func (s *session) wait(
-	ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level,
-	document updateResult, lines string,
-) error {
-	var err error
-	if !s.JSON {
-		err = s.Result(nil, lines)
-	}
+	ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level, document updateResult,
+) (err error) {
 	nodes, waitErr := s.awaitNodes(ctx, o, cluster, wanted)
 	if waitErr != nil {
 		s.Note("The levels are changed, but not every node reports them yet.")
@@ -118,7 +134,7 @@ func (s *session) wait(
 		document.Nodes = nodes
 		err = s.printUpdate(document, "")
 	} else if waitErr == nil {
-		err = errors.Join(err, s.Result(nil, reportedText(cluster.NodeKind(), nodes)))
+		err = s.Result(nil, reportedText(cluster.NodeKind(), nodes))
 	}
 	return errors.Join(err, s.explain(waitErr))
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,11 +11,32 @@ import (
 	"kstorage/internal/tools/health"
 )
 
-// warnThatKafkaCannotJoin names the cost of 4.4-KIP1262, and the way back.
-func (s *session) warnThatKafkaCannotJoin() {
-	back := s.Connection().Kfeatures("downgrade", "--release-version", features.BaseOfKIP1262.Release(), "--wait")
-	s.Warn(fmt.Sprintf("Apache Kafka cannot join a cluster at metadata.version %v; to go back, run %v",
-		features.KIP1262, back))
+// howKafkaCanJoin returns the advice for leaving 4.4-KIP1262. No downgrade returns to a level below that of 4.4.
+func (s *session) howKafkaCanJoin() string {
+	release := features.BaseOfKIP1262.Release()
+	command := s.Connection().Kfeatures("downgrade", "--release-version", release, "--wait")
+	return fmt.Sprintf("to let Kafka %s or newer join, run %v", release, command)
+}
+
+// kafkaCannotJoin names the cost of 4.4-KIP1262.
+func (s *session) kafkaCannotJoin() string {
+	return fmt.Sprintf("Apache Kafka cannot join a cluster at metadata.version %v; %s",
+		features.KIP1262, s.howKafkaCanJoin())
+}
+
+// warnIfKafkaCannotJoin warns of an upgrade that reaches 4.4-KIP1262. It also warns if the outcome is unknown,
+// because a repeated command may find that level in place, and then does not warn.
+func (s *session) warnIfKafkaCannotJoin(u levelUpdate) {
+	if client.ExcludesKafka(u.before) || !client.ExcludesKafka(u.wanted) {
+		return
+	}
+	i := slices.Index(u.wanted, health.LevelOf(u.wanted, features.MetadataVersionName))
+	switch {
+	case u.MaybeDone:
+		s.Warn("the upgrade may have been committed, and " + s.kafkaCannotJoin())
+	case u.Err == nil && u.Refused[i] == nil:
+		s.Warn(s.kafkaCannotJoin())
+	}
 }
 
 // upgradeToNamed upgrades to levels that the user has named, after it has warned of the consequences.
@@ -25,7 +45,7 @@ func (s *session) upgradeToNamed(
 ) error {
 	v, err := cluster.Features().ViewBeforeUpgrade(ctx, wanted)
 	if err != nil {
-		return s.report(ctx, o, cluster, wanted, nil, err)
+		return s.report(ctx, o, cluster, undecided(wanted, err))
 	}
 	s.WarnAll(v.Unseen)
 	s.WarnAll(health.Consequences(v, wanted))
@@ -36,19 +56,16 @@ func (s *session) upgradeToNamed(
 func (s *session) raise(
 	ctx context.Context, o *changeOptions, cluster *client.Cluster, v *health.View, wanted []features.Level,
 ) error {
-	refused, err := cluster.Features().Raise(ctx, v, wanted, o.dryRun.On)
+	raise := client.Raise{Levels: wanted, ValidateOnly: o.dryRun.On, Wait: o.wait.On}
+	u := levelUpdate{before: v.Levels, wanted: wanted, Outcome: raise.Run(ctx, cluster, v)}
 	// Kafka's upgrade guide has this step for static quorums too, and its user has not asked for kraft.version by name.
-	if i := slices.IndexFunc(refused, client.StaysStatic); i >= 0 && o.releaseVersion.IsSet() {
-		s.Warn(fmt.Sprintf("%v is left out. %v", wanted[i], refused[i]))
-		wanted = slices.Delete(wanted, i, i+1)
-		refused = slices.Delete(refused, i, i+1)
+	if i := slices.IndexFunc(u.Refused, client.StaysStatic); i >= 0 && o.releaseVersion.IsSet() {
+		s.Warn(fmt.Sprintf("%v is left out. %v", u.wanted[i], u.Refused[i]))
+		u.wanted = slices.Delete(u.wanted, i, i+1)
+		u.Refused = slices.Delete(u.Refused, i, i+1)
 	}
-	isAccepted := err == nil && errors.Join(refused...) == nil
-	hasExcludedKafka := client.ExcludesKafka([]features.Level{v.Level(features.MetadataVersionName)})
-	if isAccepted && client.ExcludesKafka(wanted) && !hasExcludedKafka {
-		s.warnThatKafkaCannotJoin()
-	}
-	return s.report(ctx, o, cluster, wanted, refused, err)
+	s.warnIfKafkaCannotJoin(u)
+	return s.report(ctx, o, cluster, u)
 }
 
 // upgradeToLatest is upgrade --latest.

@@ -38,11 +38,14 @@ func (d Description) Finalized(feature string) features.Level {
 // AnyNode can be passed to Describe instead of a node id.
 const AnyNode = -1
 
-var updateTask = task{doing: "update the features"}
+var (
+	describeTask = task{doing: "describe the features"}
+	updateTask   = task{doing: "update the features"}
+)
 
 // Describe returns the features as the node with this id sees them. With AnyNode, it chooses the node.
 func (f Features) Describe(ctx context.Context, nodeID int32) (Description, error) {
-	return f.describe(ctx, task{doing: "describe the features"}, nodeID)
+	return f.describe(ctx, describeTask, nodeID)
 }
 
 func (f Features) describe(ctx context.Context, t task, nodeID int32) (d Description, err error) {
@@ -95,15 +98,28 @@ const (
 	UnsafeDowngrade UpgradeType = 3 // even if metadata may be lost
 )
 
+// Outcome is how an update of levels has ended.
+type Outcome struct {
+	Refused   []error // for each level, why the cluster refuses it, or nil; empty if Err is set
+	Obstacle  error   // what the client knows about a refusal beyond its text, such as a voter that is down
+	Err       error   // the cluster did not decide, or its decision is not known
+	MaybeDone bool    // Err is set, and the request may have taken effect
+}
+
 // Update changes the levels of features. With validateOnly, the cluster only checks the change. A feature may already
 // have its new level, so the request is idempotent. refused has, for each level, the reason why the cluster refuses it,
 // or nil. err is set if the cluster did not decide, or if its decision is not known.
 func (f Features) Update(
 	ctx context.Context, levels []features.Level, t UpgradeType, validateOnly bool,
 ) (refused []error, err error) {
+	o := f.update(ctx, levels, t, validateOnly)
+	return o.Refused, o.Err
+}
+
+func (f Features) update(ctx context.Context, levels []features.Level, t UpgradeType, validateOnly bool) (o Outcome) {
 	c := f.cluster
 	mayHaveArrived := false
-	err = c.retry(ctx, updateTask, func(ctx context.Context) error {
+	o.Err = c.retry(ctx, updateTask, func(ctx context.Context) error {
 		n, err := c.discovery.responsible(ctx)
 		if err != nil {
 			return err
@@ -119,13 +135,14 @@ func (f Features) Update(
 		if err != nil {
 			return err
 		}
-		refused, err = f.refusals(n, levels, response)
+		o.Refused, err = f.refusals(n, levels, response)
 		return err
 	})
-	if mayHaveArrived && !validateOnly {
-		err = maybeDone(err, "check the levels with "+f.cluster.options.Connection.Kfeatures("describe").String())
+	o.MaybeDone = o.Err != nil && mayHaveArrived && !validateOnly
+	if o.MaybeDone {
+		o.Err = maybeDone(o.Err, "check the levels with "+c.options.Connection.Kfeatures("describe").String())
 	}
-	return refused, err
+	return o
 }
 
 // checkUpdatable returns an error if a node is known to be too old for an update.

@@ -44,6 +44,10 @@ func (f Features) Wait(ctx context.Context, levels []features.Level) (nodes, gon
 			onlyBehind = false
 			return pendingf("a controller that was down may have started meanwhile")
 		}
+		if c.options.Controllers {
+			onlyBehind = false
+			return f.checkMembers(ctx, n)
+		}
 		return nil
 	})
 	if err == nil {
@@ -53,6 +57,21 @@ func (f Features) Wait(ctx context.Context, levels []features.Level) (nodes, gon
 		setFix(err, "start the nodes that do not report the levels, or check their logs; to wait longer, pass --timeout")
 	}
 	return nil, nil, err
+}
+
+// checkMembers returns an error if the cluster now lists a node that n did not. n may have been behind, and have lacked
+// the registration of a new voter. A node that reports the new levels has all earlier registrations.
+func (f Features) checkMembers(ctx context.Context, n Node) error {
+	now, err := f.cluster.discovery.find(ctx)
+	if err != nil {
+		return err
+	}
+	for _, m := range now.members() {
+		if !slices.ContainsFunc(n.members(), func(known Node) bool { return known.ID == m.ID }) {
+			return pendingf("%v has only just registered", m)
+		}
+	}
+	return nil
 }
 
 // checkNodes returns an error for each node that does not report all levels. It asks all at once, so that a node that

@@ -20,6 +20,11 @@ var (
 // ExcludesKafka reports whether the levels have the metadata.version at which Apache Kafka cannot join.
 func ExcludesKafka(levels []features.Level) bool { return slices.Contains(levels, withClusterID) }
 
+// DropsClusterID reports whether the wanted levels take a cluster with the present levels from 4.4-KIP1262 to 4.4-IV2.
+func DropsClusterID(present, wanted []features.Level) bool {
+	return ExcludesKafka(present) && slices.Contains(wanted, withoutClusterID)
+}
+
 // Downgrade is what kfeatures downgrade is asked to do. Its methods add the steps that a downgrade to a release, or
 // from 4.4-KIP1262, needs.
 type Downgrade struct {
@@ -28,21 +33,21 @@ type Downgrade struct {
 	Wait      bool
 }
 
-// Prepare returns the levels to send, also beside an error. With Wait, a downgrade from 4.4-KIP1262 first waits until
-// the voters have registered.
+// Prepare returns the levels that the cluster has, and the levels to send. It returns the latter also beside an error.
+// With Wait, a downgrade from 4.4-KIP1262 first waits until the voters have registered.
 //
 // Unlike Kafka, it leaves out the levels of a release that the cluster has not reached, such as kraft.version=1 with a
 // static quorum, and the features that it does not know, such as share.version on Kafka 4.0. The cluster would refuse
 // the whole request for them. It keeps them if the release itself is too new.
-func (d Downgrade) Prepare(ctx context.Context, c *Cluster) ([]features.Level, error) {
-	levels := slices.Clone(d.Levels)
-	mayDropClusterID := slices.Contains(levels, withoutClusterID)
-	if !d.OfRelease && !mayDropClusterID {
-		return levels, nil
+func (d Downgrade) Prepare(ctx context.Context, c *Cluster) (before, levels []features.Level, err error) {
+	levels = slices.Clone(d.Levels)
+	t := updateTask
+	if d.OfRelease || slices.Contains(levels, withoutClusterID) { // the next steps depend on the description
+		t = describeTask
 	}
-	present, err := c.Features().Describe(ctx, AnyNode)
+	present, err := c.Features().describe(ctx, t, AnyNode)
 	if err != nil {
-		return levels, err
+		return nil, levels, err
 	}
 	current := present.Finalized(features.MetadataVersionName)
 	if d.OfRelease && current.Includes(health.LevelOf(levels, features.MetadataVersionName)) {
@@ -51,10 +56,10 @@ func (d Downgrade) Prepare(ctx context.Context, c *Cluster) ([]features.Level, e
 			return !isKnown || !present.Finalized(l.Name).Includes(l)
 		})
 	}
-	if mayDropClusterID && current == withClusterID && d.Wait {
+	if DropsClusterID(present.Levels, levels) && d.Wait {
 		err = c.Features().WaitRegistered(ctx, levels)
 	}
-	return levels, err
+	return present.Levels, levels, err
 }
 
 // WaitForFiles waits until every node has rewritten its files, if the downgrade goes to 4.4-IV2.

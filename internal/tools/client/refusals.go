@@ -17,8 +17,18 @@ import (
 // and no field for the reason. Kafka and released versions of kstorage will never send more than these sentences.
 
 // awaitsRegistration reports whether a refusal of UpdateFeatures ends when a voter has registered.
-func awaitsRegistration(r *remote.Refusal) bool {
-	return strings.Contains(r.Message, controller.NotRegistered)
+func awaitsRegistration(err error) bool { return refusalSays(err, controller.NotRegistered) }
+
+// awaitsSupport reports whether the leader refuses kraft.version because a voter has not reported its support. That
+// voter may be new, stopped, or too old.
+func awaitsSupport(err error) bool { return refusalSays(err, "not all of the voters support it") }
+
+// awaitsVoter reports whether a refusal of UpdateFeatures may end when the leader has heard from each voter.
+func awaitsVoter(err error) bool { return awaitsRegistration(err) || awaitsSupport(err) }
+
+func refusalSays(err error, text string) bool {
+	r, isRefusal := errors.AsType[*remote.Refusal](err)
+	return isRefusal && strings.Contains(r.Message, text)
 }
 
 // isPreMigration reports whether the active controller refuses a change until it has the metadata from ZooKeeper. Its

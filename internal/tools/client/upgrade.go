@@ -53,37 +53,51 @@ func (f Features) ViewBeforeUpgrade(ctx context.Context, levels []features.Level
 	return full, nil
 }
 
-// Raise is Update for an upgrade. v is from ViewBeforeUpgrade or PlanLatest. It judges kraft.version by the voter set,
-// and does not send it to a leader that would accept it without effect.
-func (f Features) Raise(
-	ctx context.Context, v *health.View, levels []features.Level, validateOnly bool,
-) (refused []error, err error) {
-	i := slices.IndexFunc(levels, v.MakesDynamic)
-	if i < 0 {
-		return f.Update(ctx, levels, Upgrade, validateOnly)
+// Raise is what kfeatures upgrade is asked to do.
+type Raise struct {
+	Levels       []features.Level
+	ValidateOnly bool
+	Wait         bool // the user has passed --wait
+}
+
+// Run sends the upgrade, and waits if the leader has not heard from each voter yet. v is from ViewBeforeUpgrade or
+// PlanLatest.
+func (r Raise) Run(ctx context.Context, c *Cluster, v *health.View) Outcome {
+	outcome := r.send(ctx, c.Features(), v)
+	if !slices.ContainsFunc(outcome.Refused, awaitsVoter) {
+		return outcome
 	}
-	if why := v.StaysStatic(levels[i]); why != "" {
-		if others := slices.Concat(levels[:i], levels[i+1:]); len(others) > 0 {
-			refused, err = f.Update(ctx, others, Upgrade, validateOnly)
-			if err != nil {
-				return nil, err
-			}
+	wait := voterWait{raise: r, cluster: c, view: v, outcome: outcome}
+	return wait.run(ctx)
+}
+
+// send judges kraft.version by the voter set, and does not send it to a leader that would accept it without effect.
+func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome) {
+	i := slices.IndexFunc(r.Levels, v.MakesDynamic)
+	if i < 0 {
+		return f.update(ctx, r.Levels, Upgrade, r.ValidateOnly)
+	}
+	if why := v.StaysStatic(r.Levels[i]); why != "" {
+		if others := slices.Concat(r.Levels[:i], r.Levels[i+1:]); len(others) > 0 {
+			o = f.update(ctx, others, Upgrade, r.ValidateOnly)
 		}
-		return slices.Insert(refused, i, error(staticError(why))), nil
+		if o.Err == nil {
+			o.Refused = slices.Insert(o.Refused, i, error(staticError(why)))
+		}
+		return o
 	}
 	// Unlike Kafka: its controller makes the quorum dynamic for good before it checks the other levels. So the request
 	// is validated first. Only Kafka 3.9 accepts a part of a request, and that release changes no voters.
-	refused, err = f.Update(ctx, levels, Upgrade, true)
-	acceptsAny := slices.Contains(refused, nil)
-	if err != nil || validateOnly || !acceptsAny {
-		return refused, err
+	o = f.update(ctx, r.Levels, Upgrade, true)
+	acceptsAny := slices.Contains(o.Refused, nil)
+	if r.ValidateOnly || !acceptsAny {
+		return o
 	}
-	refused, err = f.Update(ctx, levels, Upgrade, false)
-	if err != nil {
-		return nil, err
+	o = f.update(ctx, r.Levels, Upgrade, false)
+	if o.Err == nil {
+		o.Refused[i] = f.confirmDynamic(ctx, v, o.Refused[i])
 	}
-	refused[i] = f.confirmDynamic(ctx, v, refused[i])
-	return refused, nil
+	return o
 }
 
 // confirmDynamic returns nil if an upgrade has made the quorum dynamic, and else why it has not. refusal is the
