@@ -63,6 +63,16 @@ func (l *lab) checkUsedBroker(d dataset, memory *figure) error {
 	return nil
 }
 
+// measureJoin measures format --auto on an empty broker, which fetches all metadata from the controller.
+func measureJoin(l *lab) ([]*figure, error) {
+	f := &figure{name: "`format --auto`, joining broker: memory", unit: "MiB"}
+	return []*figure{f}, l.serveDataset(largeLayout.withPartitions(1_000_000), func(m *million) error {
+		mib, err := l.peakOfAuto(firstBroker+largeLayout.brokers, []string{m.node.Path("joining")}, m.node.Address)
+		f.add(ours, mib)
+		return err
+	})
+}
+
 // peakOfAuto runs format --auto for a broker.
 func (l *lab) peakOfAuto(id int, dirs []string, controller string) (mib float64, err error) {
 	config := filepath.Join(l.scratch, "auto.properties")

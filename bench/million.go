@@ -150,6 +150,25 @@ func (l *lab) newMillion(d dataset) (*million, error) {
 	return m, nil
 }
 
+// serveDataset calls measure while a controller has the dataset, and its brokers fetch.
+func (l *lab) serveDataset(d dataset, measure func(*million) error) error {
+	m, err := l.newMillion(d)
+	if err != nil {
+		return err
+	}
+	defer m.remove()
+	_, err = m.putCheckpoint(m.began())
+	if err := errors.Join(err, os.Rename(m.began(), m.data()), m.node.start()); err != nil {
+		return err
+	}
+	brokers, err := m.fetchAsBrokers()
+	if err != nil {
+		return err
+	}
+	defer brokers.close()
+	return measure(m)
+}
+
 func (m *million) remove() { removeAll([]*node{m.node}) }
 
 func (m *million) data() string  { return filepath.Join(m.node.Dir, "data") }

@@ -29,12 +29,14 @@ const (
 	// paceSlack is how much idle time the link makes up for, because the readers share the processors with the leader.
 	paceSlack = 20 * time.Millisecond
 
-	linkBytesPerSecond = 1e9 / 8
-	requestTimeout     = 2 * time.Second // Kafka's controller.quorum.request.timeout.ms
+	gigabit        = 1e9 / 8         // bytes
+	requestTimeout = 2 * time.Second // Kafka's controller.quorum.request.timeout.ms
 )
 
 // link is the leader's network link. It carries the bytes of all readers, in the order in which they read.
 type link struct {
+	bytesPerSecond float64
+
 	mu  sync.Mutex
 	due time.Time // when it has carried all that was read
 }
@@ -46,7 +48,7 @@ func (l *link) carry(sizeBytes int) time.Time {
 	if idleSince := time.Now().Add(-paceSlack); l.due.Before(idleSince) {
 		l.due = idleSince
 	}
-	l.due = l.due.Add(time.Duration(float64(sizeBytes) / linkBytesPerSecond * float64(time.Second)))
+	l.due = l.due.Add(time.Duration(float64(sizeBytes) / l.bytesPerSecond * float64(time.Second)))
 	return l.due
 }
 
@@ -102,6 +104,7 @@ type pacedReader struct {
 	frame    []byte                     // the buffer of each connection
 	download *raft.FetchSnapshotRequest // the next one; nil: the reader fetches the log
 	timeouts int
+	chunks   int // FetchSnapshot requests
 }
 
 // connectReader connects a broker that has the log up to end.
@@ -191,6 +194,7 @@ func (r *pacedReader) needSnapshot(id raft.SnapshotID) {
 // fetchChunk fetches the next part of the snapshot, and drops it.
 func (r *pacedReader) fetchChunk() error {
 	q := r.download
+	r.chunks++
 	response, payload, err := r.conn.call(q, fetchSnapshotVersion)
 	if err != nil {
 		return err

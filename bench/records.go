@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"io"
@@ -24,8 +25,9 @@ type dataset struct {
 	layout
 	topics, partitionsPerTopic, acls int
 
-	regular bool                              // replicas are on neighbouring brokers
-	address func(broker int32) netip.AddrPort // of its listener; nil: unusedAddress
+	regular     bool                     // replicas are on neighbouring brokers
+	addresses   map[int32]netip.AddrPort // of the brokers that listen
+	lastRequest []record.Record          // may be nil
 }
 
 const manyRecords = 1_000_000
@@ -58,14 +60,14 @@ func (d dataset) requests(v features.MetadataVersion) iter.Seq[[]record.Record] 
 				return
 			}
 		}
+		if d.lastRequest != nil {
+			yield(d.lastRequest)
+		}
 	}
 }
 
 func (d dataset) broker(id int32) *metadata.Broker {
-	address := unusedAddress()
-	if d.address != nil {
-		address = d.address(id)
-	}
+	address := cmp.Or(d.addresses[id], unusedAddress())
 	return &metadata.Broker{
 		ID: id, Epoch: int64(id), IncarnationID: idOf("incarnation", id), Rack: new(rackOf(id)),
 		LogDirs: d.directories(id), CordonedLogDirs: []uuid.UUID{},

@@ -46,6 +46,7 @@ func (f *figure) cell(s system) string {
 		return ""
 	}
 	text := strings.Replace(rounded(f.median(s))+" "+f.unit, " "+perSecond, perSecond, 1)
+	text = strings.TrimSpace(text) // a count has no unit
 	if ratio := f.ratio(s); s != f.own() && !math.IsNaN(ratio) && !math.IsInf(ratio, 0) {
 		text += " (" + rounded(ratio) + "×)"
 	}

@@ -32,7 +32,7 @@ var published = []section{
 	{"topics", 165, measureTopics, nil},
 	{"sizing", 100, measureSizing, nil},
 	{"million", 120, measureLargeRestart, nil},
-	{"commands", 90, measureAuto, nil},
+	{"commands", 90, together(measureAuto, measureJoin, measureElect), nil},
 	{"serving", 160, measureServing, nil},
 	{"recover", 35, together(measureRecover, measureRunningRecover), nil},
 	{"servers", 60, measureServers, []string{"etcd", "etcdput"}},

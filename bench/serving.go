@@ -21,7 +21,7 @@ const (
 	largeBatchPartitions = 9990 // a request can write at most 10,000 records
 	catchUpPartitions    = 100_000
 
-	// With the registrations of 1,000 brokers, these two make a snapshot of about 2.2 MB.
+	// These two make a snapshot of about 2.2 MB.
 	snapshotPartitions = 20_000
 	snapshotLogBytes   = 2_250_000
 
@@ -40,10 +40,15 @@ func measureServing(l *lab) ([]*figure, error) {
 	var all figures
 	var failures error
 	for _, s := range []system{ours, kafkaNow} {
-		many := serving{system: s, brokers: sized(1000, 10), figures: &all}
-		many.settings = []string{fmt.Sprint("metadata.log.max.record.bytes.between.snapshots=", snapshotLogBytes)}
-		encrypted := serving{system: s, brokers: sized(100, 10), tls: true, figures: &all}
-		err := errors.Join(many.measure(l, many.snapshot), encrypted.measure(l, encrypted.largeBatch, encrypted.catchUp))
+		often := []string{fmt.Sprint("metadata.log.max.record.bytes.between.snapshots=", snapshotLogBytes)}
+		many := serving{system: s, brokers: sized(1000, 10), gigabits: 1, settings: often, figures: &all}
+		fast := serving{system: s, brokers: sized(300, 10), gigabits: 25, settings: often, figures: &all}
+		encrypted := serving{system: s, brokers: sized(100, 10), gigabits: 1, tls: true, figures: &all}
+		err := errors.Join(
+			many.measure(l, many.snapshot),
+			fast.measure(l, fast.fastSnapshot),
+			encrypted.measure(l, encrypted.largeBatch, encrypted.catchUp),
+		)
 		if err != nil {
 			failures = errors.Join(failures, fmt.Errorf("%s: %w", s, err))
 		}
@@ -55,6 +60,7 @@ func measureServing(l *lab) ([]*figure, error) {
 type serving struct {
 	system   system
 	brokers  int
+	gigabits float64 // that the link carries in a second
 	tls      bool
 	settings []string
 	figures  *figures
@@ -66,6 +72,7 @@ type serving struct {
 }
 
 func (s *serving) measure(l *lab, loads ...func() error) error {
+	s.link.bytesPerSecond = s.gigabits * gigabit
 	nodes, err := s.start(l)
 	if err != nil {
 		return err
@@ -171,27 +178,49 @@ func (s *serving) catchUp() error {
 }
 
 func (s *serving) snapshot() error {
+	linkSeconds, err := s.prepareDownloads()
+	if err != nil {
+		return err
+	}
+	return s.load("snapshot", maxLinkTime*linkSeconds, nil)
+}
+
+// fastSnapshot is for a link that is faster than the leader, where small responses only cost CPU time.
+func (s *serving) fastSnapshot() error {
+	if _, err := s.prepareDownloads(); err != nil {
+		return err
+	}
+	err := s.load("fast link", 0, nil)
+	for _, r := range s.readers {
+		s.figures.add(s.system, float64(r.chunks),
+			figure{name: "fast link: requests per broker", limit: 30, rivals: []rival{{kafkaNow, 0}}})
+	}
+	return err
+}
+
+// prepareDownloads makes each broker need a new snapshot. It returns how long the link needs for all of them.
+func (s *serving) prepareDownloads() (linkSeconds float64, err error) {
 	leader := s.fleet.leader
 	if err := s.fleet.fill(snapshotPartitions, topicSize); err != nil {
-		return err
+		return 0, err
 	}
 	id, err := leader.newestSnapshot()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	file, err := os.Stat(filepath.Join(leader.logDir(), id.String()))
 	if err != nil {
-		return err
+		return 0, err
 	}
-	linkSeconds := float64(file.Size()) * float64(s.brokers) / linkBytesPerSecond
+	linkSeconds = float64(file.Size()) * float64(s.brokers) / s.link.bytesPerSecond
 	log.Printf("%s: the snapshot has %d bytes, for which the link needs %.1f s", s.system, file.Size(), linkSeconds)
 	if err := s.connectReaders(); err != nil {
-		return err
+		return 0, err
 	}
 	for _, r := range s.readers {
 		r.needSnapshot(raft.SnapshotID{EndOffset: raft.Offset(id.EndOffset), Epoch: raft.Epoch(id.Epoch)})
 	}
-	return s.load("snapshot", maxLinkTime*linkSeconds, nil)
+	return linkSeconds, nil
 }
 
 // load lets the readers fetch. It measures the leader until all readers have what was committed when change returned,
