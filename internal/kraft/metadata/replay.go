@@ -16,16 +16,19 @@ import (
 
 // Replay applies the metadata record at offset. It ignores the markers of transactions, and applies the records between
 // them at once. The image keeps neither r nor its arrays, so a Decoder may reuse them. If Replay returns a
-// *ReplayError, a part of the change may have been applied.
+// *ReplayError, the image is unchanged.
 func (i *Image) Replay(r record.Record, offset raft.Offset) error {
+	before := i.Offset
 	i.Offset = offset - 1 // the caller may have skipped control records
 	if err := i.apply(r); err != nil {
+		i.Offset = before
 		return &ReplayError{Offset: offset, Epoch: i.Epoch, Record: r.Message().Name, Err: err}
 	}
 	i.Offset = offset
 	return nil
 }
 
+// apply changes nothing if it refuses the record, because a TolerantLoader continues with the image.
 func (i *Image) apply(r record.Record) error {
 	switch r := r.(type) {
 	case *record.FeatureLevel:

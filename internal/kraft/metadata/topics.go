@@ -289,9 +289,11 @@ func (i *Image) addTopic(r *record.Topic) error {
 	if i.topic(id) != nil {
 		return fmt.Errorf("there is a topic with the id %s already", kafkaid.String(id))
 	}
-	if _, taken := all.ids.Set(nameKey(name), id); taken {
+	key := nameKey(name)
+	if _, taken := all.ids.Get(key); taken {
 		return fmt.Errorf("there is a topic with the name %s already", name)
 	}
+	all.ids.Set(key, id)
 	all.byID.Set(entryOf(id, &topic{owner: i.owner, id: id, name: name}))
 	return nil
 }
