@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -215,7 +214,7 @@ func (d *Draft) active(broker int32, directory uuid.UUID) bool {
 }
 
 // removeFromISRs takes a broker out of the ISRs of the affected partitions. These may be all partitions of the cluster,
-// so it computes each distinct ISR only once, and looks up the rules of a topic only if its ISR becomes small.
+// so it looks up the rules of a topic only if an ISR becomes small.
 //
 // Unlike Kafka: the partitions that need a leader come first, because producers wait for those records.
 func (d *Draft) removeFromISRs(broker int32, crashed bool, affected func(p *metadata.Partition) bool) {
@@ -224,24 +223,30 @@ func (d *Draft) removeFromISRs(broker int32, crashed bool, affected func(p *meta
 		return
 	}
 	d.grow(count)
-	without := map[metadata.Brokers]metadata.Brokers{}
 	ampleISR := d.highestMinInSync()
-	before := d.image.Clone()
-	for _, needsLeader := range []bool{true, false} {
-		for topic, p := range before.AllPartitions() {
-			if needsLeader != (p.Leader == broker || p.Leader == noLeader) || !affected(p) {
-				continue
-			}
-			isr, ok := without[p.ISR]
-			if !ok {
-				isr = p.ISR.Without(broker)
-				without[p.ISR] = isr
-			}
-			want := propose(topic, p)
-			want.ISR, want.excluded, want.crashed = isr, broker, crashed
-			want.ampleISR = ampleISR
-			d.applyProposal(&want)
+	remove := func(topic uuid.UUID, p *metadata.Partition) {
+		want := propose(topic, p)
+		want.ISR, want.excluded, want.crashed = p.ISR.Without(broker), broker, crashed
+		want.ampleISR = ampleISR
+		d.applyProposal(&want)
+	}
+	type topicPartition struct {
+		topic uuid.UUID
+		id    int32
+	}
+	followed := make([]topicPartition, 0, max(count-d.image.Leads(broker), 0))
+	for topic, p := range d.image.Clone().AllPartitions() {
+		switch {
+		case !affected(p):
+		case p.Leader == broker || p.Leader == noLeader:
+			remove(topic, p)
+		default:
+			followed = append(followed, topicPartition{topic, p.ID})
 		}
+	}
+	for _, f := range followed {
+		p, _ := d.image.Partition(f.topic, f.id)
+		remove(f.topic, &p)
 	}
 }
 
@@ -288,11 +293,8 @@ func (d *Draft) configuredMinInSync(topic string) int {
 
 // highestMinInSync returns a min.insync.replicas that no topic exceeds.
 func (d *Draft) highestMinInSync() int {
-	highest := d.configuredMinInSync("") // no topic has this name, so it inherits the default
-	for _, topic := range d.image.Configured(config.OfTopic, minInSyncReplicas) {
-		highest = max(highest, d.configuredMinInSync(topic))
-	}
-	return highest
+	inherited := d.configuredMinInSync("") // no topic has this name
+	return max(inherited, d.image.MinInSyncBound())
 }
 
 // includes reports whether a has all brokers of b.

@@ -28,7 +28,8 @@
 //
 // A record that Kafka refuses, such as a change of a partition or broker that does not exist, is an error here too. The
 // node must then stop, because its state would differ from that of the others. Only a TolerantLoader skips such
-// records, and those of a newer Kafka. The guards of format --auto use it.
+// records, and those of a newer Kafka. The guards of format --auto use it. For a formatted broker they use
+// LoadBrokerView, which keeps only that broker's partitions.
 //
 // Left out: the records of the zero checkpoint, which only the leader of an empty log uses, and control records, which
 // the consensus core reads.

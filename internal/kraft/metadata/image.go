@@ -28,6 +28,8 @@ type Image struct {
 	featuresOffset raft.Offset // see FeaturesOffset; set by the Loader
 	nextProducerID int64       // -1: no ProducerIdsRecord
 
+	minInSyncBound int // see MinInSyncBound
+
 	droppedID string      // see Downgrade
 	droppedAt raft.Offset // valid only if droppedID is set
 

@@ -86,17 +86,19 @@ func (l *Loader) LoadSnapshot(r io.Reader, file string, id raft.SnapshotID, now 
 	}
 	image := NewImage()
 	image.Epoch, image.Timestamp = id.Epoch, reader.Header.LastContainedLogTime
+	bulk := bulkLoad{image: image}
 	for e, err := range reader.Entries() {
 		if err != nil {
 			return err
 		}
-		if name, err := l.apply(image, e.Value); err != nil {
+		if name, err := l.apply(&bulk, e.Value); err != nil {
 			return &ReplayError{File: file, Offset: raft.Offset(e.Offset), Epoch: id.Epoch, Record: name, Err: err}
 		}
 		if l.Inspect != nil {
 			l.Inspect(e.Value)
 		}
 	}
+	bulk.flush()
 	image.Offset = id.EndOffset - 1
 	for _, b := range image.Brokers() {
 		b.RegisteredAt = image.Offset
@@ -189,13 +191,13 @@ func (l *Loader) replayRecord(image *Image, value []byte, midBatch bool) (next *
 	return image, r.Message().Name, err
 }
 
-// apply applies an encoded record to an image, and returns its name.
-func (l *Loader) apply(image *Image, value []byte) (name string, err error) {
+// apply applies an encoded record of a snapshot, and returns its name.
+func (l *Loader) apply(bulk *bulkLoad, value []byte) (name string, err error) {
 	r, err := l.decoder.Decode(value)
 	if err != nil {
 		return "", err
 	}
-	return r.Message().Name, image.apply(r)
+	return r.Message().Name, bulk.apply(r)
 }
 
 // begin opens a transaction behind image. The earlier records are stable, so it publishes them.

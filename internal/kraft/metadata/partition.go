@@ -2,16 +2,11 @@ package metadata
 
 import (
 	"encoding/binary"
-	"fmt"
-	"hash/maphash"
-	"slices"
-	"sync/atomic"
-	"unique"
 
 	"github.com/google/uuid"
 )
 
-// Partition is the state of a partition: a plain row, because a cluster can have a million of them.
+// Partition is the state of a partition. It is a plain value, which == compares.
 type Partition struct {
 	ID          int32
 	Leader      int32 // NoLeader if there is none
@@ -68,50 +63,13 @@ func (p *Partition) NeverLed() bool {
 // Reassigning reports whether the partition has an ongoing reassignment.
 func (p *Partition) Reassigning() bool { return p.Adding.Len()+p.Removing.Len() > 0 }
 
-// check returns an error if p is not a partition that Kafka accepts.
-func (p *Partition) check() error {
-	if n := p.Directories.Len(); n != p.Replicas.Len() {
-		return fmt.Errorf("%d directories for %d replicas", n, p.Replicas.Len())
-	}
-	return nil
+// Brokers is a list of broker ids that never changes. == compares the ids. The zero value is the empty list.
+type Brokers struct {
+	list string // the ids in their big-endian encoding
 }
-
-// Brokers is a list of broker ids that never changes. Equal lists are stored once, so that == compares them. The zero
-// value is the empty list.
-type Brokers struct{ list interned }
 
 // Directories is a list of ids of log directories. It is like Brokers.
-type Directories struct{ list interned }
-
-// interned holds the elements of a list in their big-endian encoding.
-type interned struct{ handle unique.Handle[string] }
-
-// recentLists is a cache in front of unique.Make, because a fencing interns the same few lists for every partition.
-// The index is the hash of the elements.
-var (
-	recentLists [1024]atomic.Pointer[interned]
-	listSeed    = maphash.MakeSeed()
-)
-
-func intern(elements []byte) interned {
-	if len(elements) == 0 {
-		return interned{}
-	}
-	slot := &recentLists[maphash.Bytes(listSeed, elements)%uint64(len(recentLists))]
-	list := slot.Load()
-	if list == nil || list.bytes() != string(elements) {
-		list = &interned{unique.Make(string(elements))}
-		slot.Store(list)
-	}
-	return *list
-}
-
-func (i interned) bytes() string {
-	if i == (interned{}) {
-		return ""
-	}
-	return i.handle.Value()
-}
+type Directories struct{ list string }
 
 const (
 	brokerBytes    = 4
@@ -127,14 +85,14 @@ func BrokersOf(ids ...int32) Brokers {
 	for _, id := range ids {
 		elements = binary.BigEndian.AppendUint32(elements, uint32(id))
 	}
-	return Brokers{intern(elements)}
+	return Brokers{shared(elements)}
 }
 
 // Len returns the number of brokers.
-func (b Brokers) Len() int { return len(b.list.bytes()) / brokerBytes }
+func (b Brokers) Len() int { return len(b.list) / brokerBytes }
 
 // At returns the broker at an index.
-func (b Brokers) At(i int) int32 { return int32At(b.list.bytes(), i*brokerBytes) }
+func (b Brokers) At(i int) int32 { return int32At(b.list, i*brokerBytes) }
 
 func int32At(s string, at int) int32 {
 	s = s[at : at+4]
@@ -143,9 +101,8 @@ func int32At(s string, at int) int32 {
 
 // Index returns the index of a broker, or -1.
 func (b Brokers) Index(id int32) int {
-	elements := b.list.bytes()
-	for at := 0; at < len(elements); at += brokerBytes {
-		if int32At(elements, at) == id {
+	for at := 0; at < len(b.list); at += brokerBytes {
+		if int32At(b.list, at) == id {
 			return at / brokerBytes
 		}
 	}
@@ -172,7 +129,13 @@ func (b Brokers) Without(id int32) Brokers {
 	if !b.Contains(id) {
 		return b
 	}
-	return BrokersOf(slices.DeleteFunc(b.IDs(), func(x int32) bool { return x == id })...)
+	rest := make([]int32, 0, 16)
+	for i := range b.Len() {
+		if b.At(i) != id {
+			rest = append(rest, b.At(i))
+		}
+	}
+	return BrokersOf(rest...)
 }
 
 // DirectoriesOf returns a list of ids.
@@ -181,15 +144,15 @@ func DirectoriesOf(ids ...uuid.UUID) Directories {
 	for _, id := range ids {
 		elements = append(elements, id[:]...)
 	}
-	return Directories{intern(elements)}
+	return Directories{shared(elements)}
 }
 
 // Len returns the number of directories.
-func (d Directories) Len() int { return len(d.list.bytes()) / directoryBytes }
+func (d Directories) Len() int { return len(d.list) / directoryBytes }
 
 // At returns the directory at an index.
 func (d Directories) At(i int) (id uuid.UUID) {
-	copy(id[:], d.list.bytes()[i*directoryBytes:][:directoryBytes])
+	copy(id[:], d.list[i*directoryBytes:][:directoryBytes])
 	return id
 }
 

@@ -8,8 +8,8 @@ import (
 	"kstorage/internal/kraft/record"
 )
 
-// Most records of a large cluster are PartitionRecords and PartitionChangeRecords, so nothing here allocates for a
-// partition of usual size.
+// Most records of a large cluster are PartitionRecords and PartitionChangeRecords, so encoding one allocates nothing
+// for a partition of usual size.
 
 // Values of the fields Leader and LeaderRecoveryState.
 const (
@@ -74,9 +74,50 @@ func (p *Partition) AppendRecord(dst []byte, topic uuid.UUID, version int16) []b
 	return dst
 }
 
+// checkPartition returns an error if Kafka refuses the record for a topic that exists.
+func checkPartition(r *record.Partition) error {
+	if err := checkRecovery(r.LeaderRecoveryState); err != nil {
+		return err
+	}
+	if len(r.Directories) == 0 {
+		return nil
+	}
+	return checkDirectories(len(r.Directories), len(r.Replicas))
+}
+
+// checkChange returns an error if Kafka refuses the record for a partition with this number of replicas.
+func checkChange(c *record.PartitionChange, replicas int) error {
+	if c.LeaderRecoveryState != keepRecovery {
+		if err := checkRecovery(c.LeaderRecoveryState); err != nil {
+			return err
+		}
+	}
+	if c.Directories == nil {
+		return nil
+	}
+	if c.Replicas != nil {
+		replicas = len(c.Replicas)
+	}
+	return checkDirectories(len(c.Directories), replicas)
+}
+
+func checkRecovery(state int8) error {
+	if state != recovered && state != recovering {
+		return fmt.Errorf("unknown leader recovery state %d", state)
+	}
+	return nil
+}
+
+func checkDirectories(directories, replicas int) error {
+	if directories != replicas {
+		return fmt.Errorf("%d directories for %d replicas", directories, replicas)
+	}
+	return nil
+}
+
 func partitionOf(r *record.Partition) (Partition, error) {
-	if r.LeaderRecoveryState != recovered && r.LeaderRecoveryState != recovering {
-		return Partition{}, fmt.Errorf("unknown leader recovery state %d", r.LeaderRecoveryState)
+	if err := checkPartition(r); err != nil {
+		return Partition{}, err
 	}
 	p := Partition{
 		ID: r.PartitionID, Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, Epoch: r.PartitionEpoch,
@@ -122,6 +163,9 @@ func (p *Partition) ChangeTo(
 
 // with returns the partition after a change.
 func (p Partition) with(c *record.PartitionChange) (Partition, error) {
+	if err := checkChange(c, p.Replicas.Len()); err != nil {
+		return p, err
+	}
 	replace := func(list *Brokers, ids []int32) {
 		if ids != nil {
 			*list = BrokersOf(ids...)
@@ -143,13 +187,9 @@ func (p Partition) with(c *record.PartitionChange) (Partition, error) {
 		p.Leader = c.Leader
 		p.LeaderEpoch++
 	}
-	switch c.LeaderRecoveryState {
-	case keepRecovery:
-	case recovered, recovering:
+	if c.LeaderRecoveryState != keepRecovery {
 		p.Recovering = c.LeaderRecoveryState == recovering
-	default:
-		return p, fmt.Errorf("unknown leader recovery state %d", c.LeaderRecoveryState)
 	}
 	p.Epoch++
-	return p, p.check()
+	return p, nil
 }

@@ -88,7 +88,7 @@ func TestChangeTo(t *testing.T) {
 // There are more lists than places in the cache, so many share one.
 func TestListsThatShareACacheEntry(t *testing.T) {
 	var all []Brokers
-	for id := range int32(4 * len(recentLists)) {
+	for id := range int32(4 * len(recentStrings)) {
 		all = append(all, BrokersOf(id, 7))
 	}
 	for id, list := range all {

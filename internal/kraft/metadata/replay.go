@@ -129,7 +129,8 @@ func (i *Image) setConfig(r *record.Config) {
 	if r.Value == nil {
 		values.Delete(r.Name)
 	} else {
-		values.Set(r.Name, *r.Value)
+		values.Set(shared([]byte(r.Name)), *r.Value)
+		i.raiseMinInSyncBound(r)
 	}
 	if values.Len() == 0 {
 		tablesOf(i).configs.Delete(key)

@@ -12,7 +12,7 @@ type rows []chunk
 // chunk is copy-on-write: only the image that owns it changes it in place.
 type chunk struct {
 	owner *owner
-	rows  []Partition // sorted by id; never empty
+	rows  []row // sorted by id; never empty
 }
 
 const chunkRows = 32
@@ -21,11 +21,11 @@ const chunkRows = 32
 func (r rows) find(id int32) (c, at int, ok bool) {
 	if id >= 0 { // ids are rarely missing
 		c, at = int(id)/chunkRows, int(id)%chunkRows
-		if c < len(r) && at < len(r[c].rows) && r[c].rows[at].ID == id {
+		if c < len(r) && at < len(r[c].rows) && r[c].rows[at].id == id {
 			return c, at, true
 		}
 	}
-	order := func(p Partition, id int32) int { return cmp.Compare(p.ID, id) }
+	order := func(p row, id int32) int { return cmp.Compare(p.id, id) }
 	c, _ = slices.BinarySearchFunc(r, id, func(c chunk, id int32) int { return order(c.rows[len(c.rows)-1], id) })
 	if c == len(r) && c > 0 && len(r[c-1].rows) < chunkRows {
 		c--
@@ -45,14 +45,15 @@ func (r rows) writable(c int, by *owner) *chunk {
 	return &r[c]
 }
 
-// insert adds a partition at the position that find returned.
-func (r *rows) insert(c, at int, p Partition, by *owner) {
+// insert adds a partition at the position that find returned. It reserves memory for further ones, if the caller knows
+// that they follow.
+func (r *rows) insert(c, at int, p row, further int, by *owner) {
 	if c == len(*r) {
 		*r = append(*r, chunk{owner: by})
 	}
 	chunk := r.writable(c, by)
 	if n := len(chunk.rows); n == cap(chunk.rows) && n < chunkRows { // slices.Insert would reserve too much
-		chunk.rows = append(make([]Partition, 0, min(max(2*n, 1), chunkRows)), chunk.rows...)
+		chunk.rows = append(make([]row, 0, min(max(2*n, n+1+further), chunkRows)), chunk.rows...)
 	}
 	chunk.rows = slices.Insert(chunk.rows, at, p)
 }
@@ -68,11 +69,12 @@ func (r rows) trim(by *owner) {
 	}
 }
 
-// each calls yield for each partition, until it returns false.
-func (r rows) each(yield func(*Partition) bool) bool {
+// each unpacks each partition into p, and calls yield with p, until it returns false.
+func (r rows) each(p *Partition, yield func(*Partition) bool) bool {
 	for _, c := range r {
 		for at := range c.rows {
-			if !yield(&c.rows[at]) {
+			c.rows[at].unpack(p)
+			if !yield(p) {
 				return false
 			}
 		}

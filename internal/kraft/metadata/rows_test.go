@@ -21,15 +21,15 @@ func TestRows(t *testing.T) {
 				t.Fatalf("partition %d: found %v", id, ok)
 			}
 			if ok {
-				r.writable(c, by).rows[at].Epoch = epoch
+				r.writable(c, by).rows[at].epoch = epoch
 			} else {
-				r.insert(c, at, Partition{ID: id, Epoch: epoch}, by)
+				r.insert(c, at, row{id: id, epoch: epoch}, 0, by)
 			}
 			want[id] = epoch
 		}
 		check := func(r rows, want map[int32]int32) {
 			var ids []int32
-			r.each(func(p *Partition) bool {
+			r.each(new(Partition), func(p *Partition) bool {
 				ids = append(ids, p.ID)
 				if want[p.ID] != p.Epoch {
 					t.Fatalf("partition %d has epoch %d, not %d", p.ID, p.Epoch, want[p.ID])

@@ -61,6 +61,13 @@ func (o Outline) IsNewBroker(id int32) bool {
 	return !isKnown && !o.Skipped.Registrations
 }
 
+// LogSink takes a snapshot, and the batches after it. TolerantLoader describes the methods.
+type LogSink interface {
+	End() raft.EpochEnd
+	LoadSnapshot(in io.Reader, file string, id raft.SnapshotID) error
+	Replay(batches []byte, end raft.Offset) error
+}
+
 // TolerantLoader is a Loader that skips the records which it cannot decode or apply, if their batches are intact. It
 // also skips those of a newer version, because a new layout may decode as the old one by chance. It must not be used
 // after an error.
@@ -69,6 +76,7 @@ type TolerantLoader struct {
 	before  *Image // the image at the start of the open transaction; nil: none is open
 	end     raft.EpochEnd
 	decoder record.Decoder
+	filter  *brokerFilter // nil: the image gets all partitions
 }
 
 // NewTolerantLoader returns a loader at offset 0.
@@ -89,7 +97,11 @@ func (l *TolerantLoader) Outline() Outline {
 // LoadSnapshot replaces the content with a snapshot. file is its name for errors. Of the zero checkpoint, only the
 // voters count. It returns a *snapshot.CorruptError, or the error of in.
 func (l *TolerantLoader) LoadSnapshot(in io.Reader, file string, id raft.SnapshotID) error {
+	filter := l.filter
 	*l = *NewTolerantLoader()
+	if filter != nil {
+		l.filter = newBrokerFilter(filter.broker, filter.gained)
+	}
 	l.end = raft.EpochEnd{Epoch: id.Epoch, EndOffset: id.EndOffset}
 	batches := record.NewBatchReader(in)
 	complete := false
@@ -191,6 +203,9 @@ func (l *TolerantLoader) addControl(e record.Entry) {
 
 func (l *TolerantLoader) addMetadata(value []byte) {
 	m, version := record.Peek(value)
+	if l.filter != nil {
+		l.filter.followTransaction(m)
+	}
 	switch m {
 	case nil:
 		l.outline.Skipped.add(nil, "a record of an unknown type")
@@ -218,6 +233,9 @@ func (l *TolerantLoader) apply(value []byte) error {
 	}
 	if b, ok := r.(*record.RegisterBroker); ok {
 		l.outline.registered[b.BrokerID] = true
+	}
+	if l.filter != nil && l.filter.drops(r, l.outline.Image) {
+		return nil
 	}
 	err = l.outline.Image.apply(r)
 	if unknown, ok := errors.AsType[*features.UnknownLevelError](err); ok {

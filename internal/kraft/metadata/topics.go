@@ -172,11 +172,14 @@ func (i *Image) Unbalanced() int { return int(tablesOf(i).topics.unbalanced) }
 
 // AllTopics returns the topics by name, where a dot counts as an underscore.
 func (i *Image) AllTopics() iter.Seq[Topic] {
-	return func(yield func(Topic) bool) { i.eachTopicByName(yield) }
+	return func(yield func(Topic) bool) {
+		i.eachTopicByName(func(t *topic) bool { return yield(t.public()) })
+	}
 }
 
-func (i *Image) eachTopicByName(yield func(Topic) bool) {
-	tablesOf(i).topics.ids.Scan(func(_ string, id uuid.UUID) bool { return yield(i.topic(id).public()) })
+//go:noinline
+func (i *Image) eachTopicByName(yield func(*topic) bool) {
+	tablesOf(i).topics.ids.Scan(func(_ string, id uuid.UUID) bool { return yield(i.topic(id)) })
 }
 
 // Leads returns the number of partitions that a broker leads. For NoLeader, it counts those without a leader.
@@ -197,30 +200,33 @@ func (i *Image) Replicas(broker int32) int {
 }
 
 // Partition returns a partition.
-func (i *Image) Partition(topic uuid.UUID, id int32) (Partition, bool) {
+func (i *Image) Partition(topic uuid.UUID, id int32) (p Partition, exists bool) {
 	if t := i.topic(topic); t != nil {
 		if c, at, ok := t.rows.find(id); ok {
-			return t.rows[c].rows[at], true
+			t.rows[c].rows[at].unpack(&p)
+			return p, true
 		}
 	}
 	return Partition{}, false
 }
 
-// Partitions returns the partitions of a topic by id. They must not be changed.
+// Partitions returns the partitions of a topic by id. Each step overwrites the partition of the step before, so the
+// caller must copy one that it keeps.
 func (i *Image) Partitions(topic uuid.UUID) iter.Seq[*Partition] {
 	return func(yield func(*Partition) bool) {
 		if t := i.topic(topic); t != nil {
-			t.rows.each(yield)
+			t.rows.each(new(Partition), yield)
 		}
 	}
 }
 
-// AllPartitions returns the partitions of all topics, each with its topic id, sorted by that id. They must not be
-// changed. A scan of 400,000 partitions takes milliseconds.
+// AllPartitions returns the partitions of all topics, each with its topic id, sorted by that id. As in Partitions,
+// the caller must copy one that it keeps. A scan of 400,000 partitions takes milliseconds.
 func (i *Image) AllPartitions() iter.Seq2[uuid.UUID, *Partition] {
 	return func(yield func(uuid.UUID, *Partition) bool) {
+		var current Partition
 		i.eachTopicByID(func(e topicEntry) bool {
-			return e.topic.rows.each(func(p *Partition) bool { return yield(e.topic.id, p) })
+			return e.topic.rows.each(&current, func(p *Partition) bool { return yield(e.topic.id, p) })
 		})
 	}
 }
@@ -309,7 +315,7 @@ func (i *Image) removeTopic(id uuid.UUID) error {
 	}
 	t := e.topic
 	all.lastWritten = nil
-	t.rows.each(func(p *Partition) bool {
+	t.rows.each(new(Partition), func(p *Partition) bool {
 		i.count(p, -1)
 		return true
 	})
@@ -322,21 +328,28 @@ func (i *Image) removeTopic(id uuid.UUID) error {
 func (i *Image) SetPartition(topic uuid.UUID, p Partition) error {
 	t, err := i.writableTopic(topic)
 	if err == nil {
-		err = p.check()
+		err = checkDirectories(p.Directories.Len(), p.Replicas.Len())
 	}
 	if err != nil {
 		return err
 	}
+	i.put(t, &p, 0)
+	return nil
+}
+
+// put stores a valid partition in a writable topic. further is the number of its partitions that are known to follow.
+func (i *Image) put(t *topic, p *Partition, further int) {
 	if c, at, ok := t.rows.find(p.ID); ok {
-		old := &t.rows.writable(c, i.owner).rows[at]
-		i.count(old, -1)
-		*old = p
+		stored := &t.rows.writable(c, i.owner).rows[at]
+		var old Partition
+		stored.unpack(&old)
+		i.count(&old, -1)
+		*stored = pack(p)
 	} else {
-		t.rows.insert(c, at, p, i.owner)
+		t.rows.insert(c, at, pack(p), further, i.owner)
 		t.partitions++
 	}
-	i.count(&p, 1)
-	return nil
+	i.count(p, 1)
 }
 
 // ChangePartition replays a PartitionChangeRecord.
@@ -349,20 +362,22 @@ func (i *Image) ChangePartition(c *record.PartitionChange) error {
 	if !ok {
 		return fmt.Errorf("topic %s has no partition %d", t.name, c.PartitionID)
 	}
-	old := &t.rows.writable(chunk, i.owner).rows[at]
+	stored := &t.rows.writable(chunk, i.owner).rows[at]
+	var old Partition
+	stored.unpack(&old)
 	p, err := old.with(c)
 	if err != nil {
 		return err
 	}
 	switch {
 	case old.Replicas != p.Replicas:
-		i.count(old, -1)
+		i.count(&old, -1)
 		i.count(&p, 1)
 	case old.Leader != p.Leader:
-		i.countLeader(old, -1)
+		i.countLeader(&old, -1)
 		i.countLeader(&p, 1)
 	}
-	*old = p
+	*stored = pack(&p)
 	return nil
 }
 

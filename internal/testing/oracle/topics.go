@@ -75,7 +75,7 @@ func (t *Traffic) partitions(count int, fits func(*metadata.Partition) bool) []p
 	for topic := range t.image.AllTopics() {
 		for p := range t.image.Partitions(topic.ID) {
 			if fits(p) {
-				list = append(list, placed{topic, p})
+				list = append(list, placed{topic, new(*p)})
 			}
 		}
 	}

@@ -1,0 +1,56 @@
+package metadata
+
+import (
+	"errors"
+	"iter"
+)
+
+// BrokerView is what the metadata says of one broker. Its image may lack configurations and the partitions of other
+// brokers. The view has no method that would show that, so no guard can take a partial image for a whole one.
+type BrokerView struct {
+	image  *Image
+	broker int32
+}
+
+// ViewOf returns the view of a broker, which need not be registered.
+func (i *Image) ViewOf(broker int32) BrokerView { return BrokerView{image: i, broker: broker} }
+
+// Registration returns the broker's registration, or nil.
+func (v BrokerView) Registration() *Broker { return v.image.Broker(v.broker) }
+
+// Brokers returns the registrations of all brokers, sorted by id.
+func (v BrokerView) Brokers() []*Broker { return v.image.Brokers() }
+
+// Replicas returns the partitions that have a replica on the broker, each with the name of its topic. They have the
+// order of Image.AllTopics.
+func (v BrokerView) Replicas() iter.Seq2[string, Partition] { return v.eachReplica }
+
+func (v BrokerView) eachReplica(yield func(string, Partition) bool) {
+	var current Partition
+	v.image.eachTopicByName(func(t *topic) bool {
+		return t.rows.each(&current, func(p *Partition) bool {
+			return !p.Replicas.Contains(v.broker) || yield(t.name, *p)
+		})
+	})
+}
+
+// LoadBrokerView returns the same view and the same skipped records as a TolerantLoader, but needs far less memory in a
+// cluster with many brokers. feed gives the log to a loader, and its error is returned.
+//
+// A reassignment can give the broker a partition whose earlier records were dropped. feed is then called a second time,
+// and must give the same records.
+func LoadBrokerView(broker int32, feed func(LogSink) error) (BrokerView, Skipped, error) {
+	gained := map[partitionKey]bool{}
+	for range 2 {
+		l := NewTolerantLoader()
+		l.filter = newBrokerFilter(broker, gained)
+		if err := feed(l); err != nil {
+			return BrokerView{}, Skipped{}, err
+		}
+		if !l.filter.hasDroppedOwn {
+			o := l.Outline()
+			return o.Image.ViewOf(broker), o.Skipped, nil
+		}
+	}
+	return BrokerView{}, Skipped{}, errors.New("the metadata log has changed while it was read")
+}

@@ -1,0 +1,64 @@
+package metadata
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/kraft/record"
+)
+
+// logWithReassignments has the partitions 0 to 3, each on the broker of its id. Some then move to broker 1.
+func logWithReassignments(moved ...int32) []byte {
+	topic := uuid.UUID{1}
+	entries := []record.Entry{entryFor(&record.Topic{Name: "a", TopicID: topic}), entryFor(setting("A", "x"))}
+	for id := range int32(4) {
+		entries = append(entries, entryFor(&record.Partition{TopicID: topic, PartitionID: id, Replicas: []int32{id}}))
+	}
+	for _, id := range moved {
+		entries = append(entries, entryFor(&record.PartitionChange{TopicID: topic, PartitionID: id, Replicas: []int32{1}}))
+	}
+	return batchesOf(entries...)
+}
+
+// Package autoformat compares the view with that of the whole image, on seeded histories.
+func TestBrokerViewStoresOnlyItsPartitions(t *testing.T) {
+	for _, c := range []struct {
+		moved, stored []int32
+		passes        int
+	}{
+		{moved: nil, stored: []int32{1}, passes: 1},
+		{moved: []int32{1}, stored: []int32{1}, passes: 1},
+		{moved: []int32{3, 0}, stored: []int32{0, 1, 3}, passes: 2},
+	} {
+		passes := 0
+		view, skipped, err := LoadBrokerView(1, func(l LogSink) error {
+			passes++
+			return l.Replay(logWithReassignments(c.moved...), math.MaxInt64)
+		})
+		if err != nil || skipped != (Skipped{}) {
+			t.Fatal(err, skipped)
+		}
+		var stored []int32
+		for _, p := range view.image.AllPartitions() {
+			stored = append(stored, p.ID)
+		}
+		configs := tablesOf(view.image).configs.Len()
+		if !slices.Equal(stored, c.stored) || passes != c.passes || configs > 0 {
+			t.Errorf("%+v: got the partitions %v and %d configurations in %d passes", c, stored, configs, passes)
+		}
+	}
+}
+
+func TestBrokerViewRefusesALogThatChangesBetweenThePasses(t *testing.T) {
+	moved := int32(1)
+	_, _, err := LoadBrokerView(1, func(l LogSink) error {
+		moved++
+		return l.Replay(logWithReassignments(moved), math.MaxInt64)
+	})
+	if err == nil {
+		t.Error("a view that lacks a replica has passed")
+	}
+}
