@@ -257,7 +257,7 @@ var errNewerKafka = errors.New("only a newer Kafka writes that")
 // checkRelease fails if a log that cannot be opened is intact, but too new. An unknown control record or version of
 // quorum-state would pass for corruption, whose fixes give up records.
 func checkRelease(fsys disk.FS, dir string) error {
-	o, _, err := loadOutline(readOnlyFS{FS: fsys}, dir)
+	o, err := loadOutline(readOnlyFS{FS: fsys}, dir)
 	if err != nil || o.Skipped.What == "" {
 		return nil
 	}
@@ -394,7 +394,7 @@ func (c *Copy) checkDirectoryID(d metaprops.Dir) {
 	if c.Image == nil {
 		return
 	}
-	if p := CopiedDisk(d, c.Image); p != nil {
+	if p := CopiedDisk(d, c.Image.Brokers()); p != nil {
 		c.Problems = append(c.Problems, p)
 	}
 }

@@ -67,17 +67,17 @@ func LostVote(d metaprops.Dir, voters []raft.Voter) *problem.Problem {
 	}
 }
 
-// CopiedDisk reports a data directory whose id the image gives to another broker, or returns nil. While that
+// CopiedDisk reports a data directory whose id another broker has registered, or returns nil. While that
 // broker is registered, the controller refuses this one with INVALID_REGISTRATION.
-func CopiedDisk(d metaprops.Dir, image *metadata.Image) *problem.Problem {
+func CopiedDisk(d metaprops.Dir, brokers []*metadata.Broker) *problem.Problem {
 	own := d.Properties
 	hasDirectory := func(b *metadata.Broker) bool {
-		return b != nil && slices.Contains(b.LogDirs, uuid.UUID(own.DirectoryID))
+		return slices.Contains(b.LogDirs, uuid.UUID(own.DirectoryID))
 	}
-	if own.DirectoryID.IsZero() || hasDirectory(image.Broker(own.NodeID)) {
+	isOwn := slices.ContainsFunc(brokers, func(b *metadata.Broker) bool { return b.ID == own.NodeID && hasDirectory(b) })
+	if own.DirectoryID.IsZero() || isOwn {
 		return nil
 	}
-	brokers := image.Brokers()
 	i := slices.IndexFunc(brokers, hasDirectory)
 	if i < 0 {
 		return nil

@@ -6,6 +6,7 @@
 //	Read          a node's image and positions  the image  is reported in Copy.Problems, and there is no image
 //	Salvage       the same                      the image  is reported in Copy.Problems, and left out of the image
 //	ReadOutline   what we know of a newer log   the image  is an error that says whether the file can be deleted
+//	ReadBroker    the same, for one broker      its part   likewise
 //	ReadTenures   when replicas came back       one batch  is skipped
 //	ReadSnapshot  the image in one file         the image  is an error
 //	ReadBackup    a restorable image            the image  is an error

@@ -20,6 +20,13 @@ type Outline struct {
 	EndOffset int64
 }
 
+// BrokerOutline is the part of an Outline that concerns one broker.
+type BrokerOutline struct {
+	View      metadata.BrokerView
+	Skipped   metadata.Skipped
+	EndOffset int64
+}
+
 // CorruptionKind says what a corrupt log means for a Kafka node.
 type CorruptionKind int
 
@@ -40,38 +47,78 @@ type Corruption struct {
 // ReadOutline reads the metadata log in a log directory. Like Kafka, it reads no snapshot but the newest. Errors are
 // *Corruption and those of the disk.
 func ReadOutline(fsys disk.FS, path string) (o Outline, err error) {
-	untilStable(func() error {
-		o, err = readOutline(fsys, disk.Join(path, checkpoint.MetadataDir))
-		return err
-	})
+	if err := readTolerantly(fsys, path, o.load); err != nil {
+		return Outline{}, err
+	}
+	return o, nil
+}
+
+// loadOutline reads the log in dir once, and does not diagnose a corruption.
+func loadOutline(view readOnlyFS, dir string) (o Outline, err error) {
+	_, err = openAndLoad(view, dir, o.load)
 	return o, err
 }
 
-// readOutline reads the log in dir. If a file is corrupt, it reads the log again without that file, to see whether the
-// file can be deleted.
-func readOutline(fsys disk.FS, dir string) (Outline, error) {
+func (o *Outline) load(log openedLog) error {
+	loader := metadata.NewTolerantLoader()
+	if err := log.feed(loader); err != nil {
+		return err
+	}
+	*o = Outline{Outline: loader.Outline(), EndOffset: int64(log.recovered.LogEnd)}
+	o.Skipped.What = cmp.Or(o.Skipped.What, log.Ignored)
+	return nil
+}
+
+// ReadBroker is ReadOutline for one broker. The partitions of other brokers take almost no memory.
+func ReadBroker(fsys disk.FS, path string, broker int32) (o BrokerOutline, err error) {
+	err = readTolerantly(fsys, path, func(log openedLog) error {
+		view, skipped, err := metadata.LoadBrokerView(broker, log.feed)
+		skipped.What = cmp.Or(skipped.What, log.Ignored)
+		o = BrokerOutline{View: view, Skipped: skipped, EndOffset: int64(log.recovered.LogEnd)}
+		return err
+	})
+	if err != nil {
+		return BrokerOutline{}, err
+	}
+	return o, nil
+}
+
+// loadFunc reads all records of a log. It may be called several times, and its last result counts.
+type loadFunc func(openedLog) error
+
+func readTolerantly(fsys disk.FS, path string, load loadFunc) (err error) {
+	untilStable(func() error {
+		err = loadOrDiagnose(fsys, disk.Join(path, checkpoint.MetadataDir), load)
+		return err
+	})
+	return err
+}
+
+// loadOrDiagnose reads the log in dir. If a file is corrupt, it reads the log again without that file, to see whether
+// the file can be deleted.
+func loadOrDiagnose(fsys disk.FS, dir string, load loadFunc) error {
 	view := readOnlyFS{FS: fsys, ends: map[string]int64{}}
-	o, _, err := loadOutline(view, dir)
+	_, err := openAndLoad(view, dir, load)
 	corruption, isCorrupt := errors.AsType[*raftlog.CorruptError](err)
 	if !isCorrupt {
-		return o, err
+		return err
 	}
 	files, err := List(view, dir)
 	if err != nil {
-		return Outline{}, err
+		return err
 	}
 	found := &Corruption{CorruptError: corruption, Kind: Unloadable}
 	switch {
 	case files.lacksSnapshot():
 	case !isSideFile(view, corruption):
 		found.Kind = LostRecords
-	case !isCompleteWithout(view, dir, files, corruption.File):
+	case !isCompleteWithout(view, dir, files, corruption.File, load):
 	case filepath.Base(corruption.File) == raftlog.QuorumStateName:
 		found.Kind = CorruptState
 	default:
 		found.Kind = Redundant
 	}
-	return Outline{}, found
+	return found
 }
 
 // lacksSnapshot reports whether the log begins at an offset that no snapshot reaches.
@@ -92,7 +139,7 @@ func isSideFile(fsys disk.FS, corruption *raftlog.CorruptError) bool {
 
 // isCompleteWithout reports whether the log has all its records without a corrupt file, and without the further corrupt
 // files beside the segments. files is the listing with all of them.
-func isCompleteWithout(view readOnlyFS, dir string, files Files, file string) bool {
+func isCompleteWithout(view readOnlyFS, dir string, files Files, file string, load loadFunc) bool {
 	var newest snapshot.ID
 	if n := len(files.Snapshots); n > 0 {
 		newest, _ = snapshot.ParseName(filepath.Base(files.Snapshots[n-1]))
@@ -102,7 +149,7 @@ func isCompleteWithout(view readOnlyFS, dir string, files Files, file string) bo
 			return false // the segments do not have the first voters
 		}
 		view.ends[file] = 0
-		_, recovered, err := loadOutline(view, dir)
+		recovered, err := openAndLoad(view, dir, load)
 		corruption, isCorrupt := errors.AsType[*raftlog.CorruptError](err)
 		if !isCorrupt || !isSideFile(view, corruption) {
 			return err == nil && reaches(recovered, newest)
@@ -127,33 +174,42 @@ func reaches(log raft.Recovered, id snapshot.ID) bool {
 	return int64(log.LogEnd) >= id.EndOffset && int32(epoch) == id.Epoch
 }
 
-func loadOutline(view readOnlyFS, dir string) (Outline, raft.Recovered, error) {
+func openAndLoad(view readOnlyFS, dir string, load loadFunc) (raft.Recovered, error) {
 	log, recovered, err := raftlog.Open(view, dir, raftlog.Config{Tolerant: true})
 	if err != nil {
-		return Outline{}, recovered, err
+		return recovered, err
 	}
 	defer log.Close()
-	loader := metadata.NewTolerantLoader()
-	if n := len(recovered.Snapshots); n > 0 {
-		if err := loadNewest(loader, log, recovered.Snapshots[n-1].ID); err != nil {
-			return Outline{}, recovered, err
-		}
-	}
-	for loader.End().EndOffset < recovered.LogEnd {
-		batches, err := log.Read(raft.LogRange{From: loader.End().EndOffset, End: recovered.LogEnd, MaxBytes: readBytes})
-		if err != nil {
-			return Outline{}, recovered, err
-		}
-		if err := loader.Replay(batches, recovered.LogEnd); err != nil {
-			return Outline{}, recovered, err
-		}
-	}
-	o := Outline{Outline: loader.Outline(), EndOffset: int64(recovered.LogEnd)}
-	o.Skipped.What = cmp.Or(o.Skipped.What, log.Ignored)
-	return o, recovered, nil
+	return recovered, load(openedLog{log, recovered})
 }
 
-func loadNewest(loader *metadata.TolerantLoader, log *raftlog.Log, id raft.SnapshotID) error {
+// openedLog is a log with the snapshots and the end that it had when it was opened.
+type openedLog struct {
+	*raftlog.Log
+	recovered raft.Recovered
+}
+
+// feed gives a new loader the newest snapshot and the records after it.
+func (log openedLog) feed(loader metadata.LogSink) error {
+	if n := len(log.recovered.Snapshots); n > 0 {
+		if err := log.feedSnapshot(loader, log.recovered.Snapshots[n-1].ID); err != nil {
+			return err
+		}
+	}
+	end := log.recovered.LogEnd
+	for loader.End().EndOffset < end {
+		batches, err := log.Read(raft.LogRange{From: loader.End().EndOffset, End: end, MaxBytes: readBytes})
+		if err != nil {
+			return err
+		}
+		if err := loader.Replay(batches, end); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (log openedLog) feedSnapshot(loader metadata.LogSink, id raft.SnapshotID) error {
 	in, err := log.OpenSnapshot(id)
 	if err != nil {
 		return err

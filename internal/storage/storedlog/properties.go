@@ -49,7 +49,7 @@ func readTraces(fsys disk.FS, e metaprops.Ensemble, dir string, nodeID int32) tr
 		logDir = dir
 		t.voter = VoterDirectoryID(NewestVoters(fsys, files), nodeID)
 	}
-	o, _, err := loadOutline(readOnlyFS{FS: fsys}, disk.Join(logDir, checkpoint.MetadataDir))
+	o, err := loadOutline(readOnlyFS{FS: fsys}, disk.Join(logDir, checkpoint.MetadataDir))
 	if err == nil && o.Skipped.What == "" {
 		t.image = o.Image
 	}

@@ -155,7 +155,7 @@ func TestCopiedDisk(t *testing.T) {
 		{"the disk of another broker", 1, diskC, true},
 		{"a new broker with the disk of another", 3, diskB, true},
 	} {
-		if p := CopiedDisk(formattedDir("/d", c.nodeID, c.id), twoBrokers(t)); (p != nil) != c.copied {
+		if p := CopiedDisk(formattedDir("/d", c.nodeID, c.id), twoBrokers(t).Brokers()); (p != nil) != c.copied {
 			t.Errorf("%s: got %v", c.reason, p)
 		}
 	}

@@ -26,9 +26,9 @@ func (n *formattedNode) warnOfLostVote(stored evidence.Value[[]raft.Voter]) {
 
 // warnOfCopiedDisks warns a broker with the data directory of another one. That stops nothing: the other broker may
 // have been unregistered since the log ended, and otherwise the controller refuses this one by itself.
-func (n *formattedNode) warnOfCopiedDisks(image *metadata.Image) {
+func (n *formattedNode) warnOfCopiedDisks(view metadata.BrokerView) {
 	for _, d := range n.dirs.In(metaprops.Formatted) {
-		if p := storedlog.CopiedDisk(d, image); p != nil && slices.Contains(n.Config.LogDirs, d.Path) {
+		if p := storedlog.CopiedDisk(d, view.Brokers()); p != nil && slices.Contains(n.Config.LogDirs, d.Path) {
 			n.warnOfDirectoryID(p)
 		}
 	}

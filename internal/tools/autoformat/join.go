@@ -35,7 +35,7 @@ func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
 	if n.loss == nil { // a formatted broker has warned of its own log
 		n.warnOfSkipped("the leader's metadata log", view.skipped)
 	}
-	n.warnOfOtherDisk(image)
+	n.warnOfOtherDisk(image.ViewOf(n.Config.NodeID))
 	if n.Config.IsBroker && !n.AcceptLostReplicas {
 		n.warnOfOfflinePartitions(image)
 	}

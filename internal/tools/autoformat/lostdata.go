@@ -66,9 +66,9 @@ func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	n.warnOfSkipped("the metadata log", log.skipped)
-	image, known := log.image.Get()
+	view, known := log.view.Get()
 	if known && !log.skipped.Replicas {
-		n.warnOfCopiedDisks(image)
+		n.warnOfCopiedDisks(view)
 	}
 	hasReplicas := n.dirs.hasReplicas(log, n.Config.NodeID)
 	if !hasReplicas.IsYes() && !n.AcceptLostReplicas && !n.wasAccepted(log) {
@@ -77,17 +77,17 @@ func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 		}
 		n.loss = newLoss(hasReplicas, log)
 		if current, isCurrent := log.current(); isCurrent && hasReplicas.IsNo() {
-			missing := missingReplicas(current, n.Config.NodeID, n.dirs.partitions())
+			missing := replicasNotIn(current, n.dirs.partitions())
 			n.loss.missing = slices.DeleteFunc(missing, replica.isOnlyOne)
 		}
 		return n.askLeader(ctx)
 	}
-	image, known = log.current()
+	view, known = log.current()
 	if known {
-		n.warnOfOtherDisk(image)
+		n.warnOfOtherDisk(view)
 	}
 	// A log without the broker's registration is newer than its last shutdown, and cannot show a lost replica.
-	logIsNew := known && image.Broker(n.Config.NodeID) == nil
+	logIsNew := known && view.Registration() == nil
 	if logIsNew || log.exists.IsNo() {
 		if err := n.forgetCleanShutdown(); err != nil {
 			return Result{}, err
@@ -204,20 +204,20 @@ func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
 	if log.exists.IsNo() && d.brokerHasRun().IsNo() {
 		return evidence.Yes()
 	}
-	image, known := log.image.Get()
+	view, known := log.view.Get()
 	if !known {
-		return evidence.Unknown("%s", log.image.Reason())
+		return evidence.Unknown("%s", log.view.Reason())
 	}
-	registration := image.Broker(broker)
+	registration := view.Registration()
 	cannotJudge := evidence.Unknown("its disks have changed, and this release of kstorage cannot read all of its metadata")
-	if log.skipped.Partitions && d.hasChangedDisks(log, broker) {
+	if log.skipped.Partitions && d.hasChangedDisks(log) {
 		return cannotJudge
 	}
 	if log.skipped.Partitions {
-		return d.hasListedPartitions(image, broker)
+		return d.hasListedPartitions(view)
 	}
 	kept := d.partitions()
-	missing := slices.DeleteFunc(missingReplicas(image, broker, kept), replica.isOnlyOne)
+	missing := slices.DeleteFunc(replicasNotIn(view, kept), replica.isOnlyOne)
 	var knownIDs []uuid.UUID
 	if registration != nil && !log.skipped.Registrations {
 		knownIDs = slices.Clone(registration.LogDirs)
@@ -235,7 +235,7 @@ func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
 	// On unchanged disks, an unknown partition is from the last moments before a power failure.
 	logIsNew := registration == nil && !log.skipped.Registrations
 	if diskChanged || logIsNew {
-		if name := unknownPartition(image, broker, kept); name != "" {
+		if name := unknownPartition(view, kept); name != "" {
 			return evidence.Unknown("its metadata log does not know its partition %s", name)
 		}
 	}
@@ -263,10 +263,10 @@ func (d directories) hasReplicasOnSameDisks(missing []replica, broker int32) evi
 	return evidence.Is(held.IsNo())
 }
 
-// unknownPartition returns a partition in kept that the image does not assign to the broker, or "".
-func unknownPartition(image *metadata.Image, broker int32, kept map[string]bool) string {
+// unknownPartition returns a partition in kept that the view does not assign to the broker, or "".
+func unknownPartition(view metadata.BrokerView, kept map[string]bool) string {
 	assigned := map[string]bool{}
-	for _, r := range replicasOf(image, broker) {
+	for _, r := range replicasOf(view) {
 		assigned[r.name()] = true
 	}
 	var unknown []string

@@ -21,27 +21,27 @@ import (
 // ownLog is a broker's copy of the metadata. It ends where the broker has stopped, or earlier.
 type ownLog struct {
 	exists evidence.Fact
-	image  evidence.Value[*metadata.Image]
+	view   evidence.Value[metadata.BrokerView]
 	end    evidence.Value[int64] // the offset after its last record
 
-	skipped metadata.Skipped // what the image lacks
-	err     error            // why the log cannot be read; see storedlog.ReadOutline
+	skipped metadata.Skipped // what the view lacks
+	err     error            // why the log cannot be read; see storedlog.ReadBroker
 }
 
 // readBroker reads the log of a formatted broker. It also returns the directories, without what the log shows to be
 // stale.
 func readBroker(d directories, broker int32) (directories, ownLog) {
-	log := readOwnLog(d)
-	image, known := log.image.Get()
+	log := readOwnLog(d, broker)
+	view, known := log.view.Get()
 	if !known || log.skipped.Partitions {
 		return d, log
 	}
-	missing := missingReplicas(image, broker, d.partitions())
+	missing := replicasNotIn(view, d.partitions())
 	if !d.hasHeld(missing).IsYes() { // then it is not worth reading the whole log
 		return d, log
 	}
 	tenures, tooNew := storedlog.ReadTenures(disk.OS, d.MetadataDir, broker)
-	if tooNew { // before the newest snapshot, so the image has not noticed it
+	if tooNew { // before the newest snapshot, so the view has not noticed it
 		log.skipped.What = "a record of a topic or partition"
 		log.skipped.Replicas = true
 		log.skipped.Partitions = true
@@ -50,28 +50,28 @@ func readBroker(d directories, broker int32) (directories, ownLog) {
 	return d.withoutStaleLines(missing, broker, tenures), log
 }
 
-func readOwnLog(d directories) ownLog {
+func readOwnLog(d directories, broker int32) ownLog {
 	log := ownLog{exists: d.contents[d.MetadataDir].hasLog()}
 	if log.exists.IsNo() {
-		log.image = evidence.Missing[*metadata.Image]("%s has no metadata log", d.MetadataDir)
+		log.view = evidence.Missing[metadata.BrokerView]("%s has no metadata log", d.MetadataDir)
 		return log
 	}
-	stored, err := storedlog.ReadOutline(disk.OS, d.MetadataDir)
+	stored, err := storedlog.ReadBroker(disk.OS, d.MetadataDir, broker)
 	if err != nil {
 		log.err = err
-		log.image = evidence.Missing[*metadata.Image]("%v", err)
+		log.view = evidence.Missing[metadata.BrokerView]("%v", err)
 		return log
 	}
-	log.image = evidence.Of(stored.Image)
+	log.view = evidence.Of(stored.View)
 	log.end = evidence.Of(stored.EndOffset)
 	log.skipped = stored.Skipped
 	return log
 }
 
-// current returns the image if it has the newest registrations and partitions of the log.
-func (l ownLog) current() (*metadata.Image, bool) {
-	image, known := l.image.Get()
-	return image, known && !l.skipped.Registrations && !l.skipped.Partitions
+// current returns the view if it has the newest registrations and partitions of the log.
+func (l ownLog) current() (metadata.BrokerView, bool) {
+	view, known := l.view.Get()
+	return view, known && !l.skipped.Registrations && !l.skipped.Partitions
 }
 
 func (l ownLog) hasRecords() evidence.Fact {
@@ -80,7 +80,7 @@ func (l ownLog) hasRecords() evidence.Fact {
 	}
 	end, known := l.end.Get()
 	if !known {
-		return evidence.Unknown("%s", l.image.Reason())
+		return evidence.Unknown("%s", l.view.Reason())
 	}
 	return evidence.Is(end > 0)
 }

@@ -26,20 +26,21 @@ func (r replica) name() string { return fmt.Sprintf("%s-%d", r.topic, r.ID) }
 
 func (r replica) isOnlyOne() bool { return r.Replicas.Len() == 1 }
 
-func replicasOf(image *metadata.Image, broker int32) (replicas []replica) {
-	for topic := range image.AllTopics() {
-		for p := range image.Partitions(topic.ID) {
-			if p.Replicas.Contains(broker) {
-				replicas = append(replicas, replica{topic: topic.Name, Partition: *p})
-			}
+func replicasOf(view metadata.BrokerView) []replica { return replicasNotIn(view, nil) }
+
+// replicasNotIn returns the replicas of a broker whose names are not in kept.
+func replicasNotIn(view metadata.BrokerView, kept map[string]bool) (replicas []replica) {
+	for topic, p := range view.Replicas() {
+		if r := (replica{topic: topic, Partition: p}); !kept[r.name()] {
+			replicas = append(replicas, r)
 		}
 	}
 	return replicas
 }
 
-// missingReplicas returns the replicas of a broker whose names are not in kept.
+// missingReplicas is replicasNotIn for the whole image, which a joining broker has.
 func missingReplicas(image *metadata.Image, broker int32, kept map[string]bool) []replica {
-	return slices.DeleteFunc(replicasOf(image, broker), func(r replica) bool { return kept[r.name()] })
+	return replicasNotIn(image.ViewOf(broker), kept)
 }
 
 func abbreviate(replicas []replica) string {
@@ -98,13 +99,13 @@ func isEligibleWithoutData(image *metadata.Image, broker int32, kept map[string]
 
 // warnOfOtherDisk warns if the cluster knows this broker with a disk that it does not have. The disk may only be
 // unmounted.
-func (n *node) warnOfOtherDisk(image *metadata.Image) {
+func (n *node) warnOfOtherDisk(view metadata.BrokerView) {
 	id := n.Config.NodeID
-	b := image.Broker(id)
+	b := view.Registration()
 	if b == nil {
 		return
 	}
-	lost := slices.DeleteFunc(missingReplicas(image, id, n.dirs.partitions()), func(r replica) bool {
+	lost := slices.DeleteFunc(replicasNotIn(view, n.dirs.partitions()), func(r replica) bool {
 		return !r.isOnlyOne() || r.NeverLed()
 	})
 	wholeNodeIsNew := len(n.dirs.In(metaprops.Formatted)) == 0 // an old registration has no directory ids

@@ -17,13 +17,17 @@ func (n *formattedNode) warnOfLostBrokerRole() {
 	if !hasRegisteredBroker(n.dirs.MetadataDir, id) {
 		return
 	}
-	image, known := readOwnLog(n.dirs).current()
-	if !known || image.Replicas(id) == 0 {
+	view, known := readOwnLog(n.dirs, id).current()
+	if !known {
+		return
+	}
+	replicas := replicasOf(view)
+	if len(replicas) == 0 {
 		return
 	}
 	n.warn("process.roles lacks broker, but node %d still has replicas, which stay offline: %s. Put the role back, and "+
 		"reassign them to other brokers. Then remove the role, and run: %v",
-		id, abbreviate(replicasOf(image, id)), health.BrokerOnlyCommand(n.controllerAt(n.advertised()), id))
+		id, abbreviate(replicas), health.BrokerOnlyCommand(n.controllerAt(n.advertised()), id))
 }
 
 // hasRegisteredBroker reports whether the log in a metadata directory has a registration of a broker. Unlike an image,

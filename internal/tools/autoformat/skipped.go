@@ -32,22 +32,22 @@ func (n *node) warnOfSkipped(log string, skipped metadata.Skipped) {
 }
 
 // hasChangedDisks reports whether a directory is empty, or the broker's newest registration has one that is gone.
-func (d directories) hasChangedDisks(log ownLog, broker int32) bool {
+func (d directories) hasChangedDisks(log ownLog) bool {
 	if len(d.In(metaprops.Empty)) > 0 {
 		return true
 	}
-	image, known := log.image.Get()
+	view, known := log.view.Get()
 	// An older registration may have a disk that was drained long ago.
-	if !known || log.skipped.Registrations || image.Broker(broker) == nil {
+	if !known || log.skipped.Registrations || view.Registration() == nil {
 		return false
 	}
-	return d.lacksDisk(image.Broker(broker).LogDirs)
+	return d.lacksDisk(view.Registration().LogDirs)
 }
 
 // hasListedPartitions judges a broker whose log does not show its replicas, by the lists in its data directories.
-func (d directories) hasListedPartitions(image *metadata.Image, broker int32) evidence.Fact {
+func (d directories) hasListedPartitions(view metadata.BrokerView) evidence.Fact {
 	var registered []uuid.UUID
-	if registration := image.Broker(broker); registration != nil {
+	if registration := view.Registration(); registration != nil {
 		registered = registration.LogDirs
 	}
 	kept := d.partitions()
@@ -55,7 +55,7 @@ func (d directories) hasListedPartitions(image *metadata.Image, broker int32) ev
 	doubted := map[string]bool{}
 	hasStarted := func(dir metaprops.Dir) bool { return !d.contents[dir.Path].mayHaveFailedToStart() }
 	if !slices.ContainsFunc(d.usable(), hasStarted) {
-		for _, r := range replicasOf(image, broker) {
+		for _, r := range replicasOf(view) {
 			doubted[r.name()] = true
 		}
 	}

@@ -23,17 +23,10 @@ type LogReader struct {
 	ClusterID string
 	Tolerant  bool // skip the records that this release cannot read; the result is then Outline, not Backup
 
-	builder builder // nil: the next read starts at offset 0
+	builder metadata.LogSink // a *backup.Builder or a *metadata.TolerantLoader; nil: the next read starts at offset 0
 }
 
-// builder is a *backup.Builder or a *metadata.TolerantLoader.
-type builder interface {
-	End() raft.EpochEnd
-	LoadSnapshot(in io.Reader, file string, id raft.SnapshotID) error
-	Replay(records []byte, highWatermark raft.Offset) error
-}
-
-func (l *LogReader) newBuilder() builder {
+func (l *LogReader) newBuilder() metadata.LogSink {
 	if l.Tolerant {
 		return metadata.NewTolerantLoader()
 	}
