@@ -178,6 +178,7 @@ func (s *Session) complete(o *ClusterOptions, version string, options *client.Op
 	options.Version = version
 	options.Connection = s.connection
 	options.OnWait = s.Note
+	options.OnProgress = s.Progress
 	options.Dial = s.Dial
 	var settingsErr, timeoutErr, idErr error
 	if o.CommandConfig.IsSet() {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -80,7 +81,14 @@ func (l Log) catchUp(
 		defer stop()
 		return c.connections.to(leader.Address).SendRaft(ctx, r)
 	}
-	source := remote.LogSource{Name: leader.String(), Epoch: raft.Epoch(q.LeaderEpoch), Send: sendRaft, Progress: progress}
+	source := remote.LogSource{Name: leader.String(), Epoch: raft.Epoch(q.LeaderEpoch), Send: sendRaft}
+	var position readPosition
+	source.Progress = func(part string, done, total int64) {
+		position = readPosition{part: part, done: done, total: total, at: time.Now()}
+		if progress != nil {
+			progress(part, done, total)
+		}
+	}
 	err = reader.CatchUp(ctx, source, raft.Offset(q.HighWatermark))
 	switch err.(type) {
 	case nil, remote.StallError:
@@ -93,6 +101,9 @@ func (l Log) catchUp(
 				shell.Kstorage("check")),
 			Err: err,
 		}
+	}
+	if position.done > 0 && c.Remaining() <= 0 {
+		return leader, position.interrupted(leader)
 	}
 	return leader, c.options.explain(leader, idempotentRequest, err)
 }

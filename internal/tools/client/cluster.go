@@ -8,6 +8,7 @@ import (
 
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/remote"
 )
 
 // Options name a cluster and how to reach it.
@@ -21,6 +22,7 @@ type Options struct {
 	InstanceID       uuid.UUID         // of this process, sent in request headers (KIP-1313)
 	Dial             wire.DialFunc     // connects, without TLS and SASL; nil: TCP
 	OnWait           func(text string) // is called, from several goroutines, with what the client waits for
+	OnProgress       func(text string) // shows how far a long read of the metadata is, and "" erases that; may be nil
 
 	// WaitsAsKafka waits all of Settings.Timeout for a cluster that starts, as Kafka's tools do. Unlike FullTimeout, it
 	// does not wait for a name to resolve, and gives a login no further attempt.
@@ -33,6 +35,7 @@ type Cluster struct {
 	deadline    time.Time // of all calls together
 	connections *connections
 	discovery   *discovery
+	reader      remote.LogReader // of all surveys and looks, so that a command loads the metadata once
 }
 
 // NewCluster returns a client. It does not connect yet, but Settings.Timeout, the time for all calls together, starts

@@ -15,7 +15,7 @@ import (
 // with many batches does not end between a reordering and its election.
 type Elections struct {
 	cluster  *Cluster
-	looker   *surveyor     // keeps the metadata log between the looks
+	looker   *surveyor     // has the view of the last look
 	watch    *health.Watch // of the last survey
 	surveyed *health.View  // the last survey
 	target   Node          // has responded to the last look, so a change needs no search for a node

@@ -98,15 +98,13 @@ func (e *Elections) look(ctx context.Context, keys []election.Key) ([]election.P
 }
 
 func (e *Elections) lookThroughController(ctx context.Context, keys []election.Key) ([]election.Partition, error) {
-	s := e.looker
-	s.log.ClusterID = e.watch.Last.ClusterID
-	leader, err := e.cluster.Log().catchUp(ctx, &s.log, e.watch.Last, nil)
+	leader, err := e.cluster.readMetadata(ctx, e.watch.Last)
 	if err != nil {
 		return nil, err
 	}
 	e.target = leader
-	image := s.log.Backup().Image
-	s.addImage(image)
+	image := e.cluster.reader.Backup().Image
+	e.looker.addImage(image)
 	var partitions []election.Partition
 	for _, key := range keys {
 		if p, exists := image.Partition(key.TopicID, key.ID); exists {

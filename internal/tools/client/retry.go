@@ -46,6 +46,9 @@ func (c *Cluster) retry(ctx context.Context, t task, attempt func(context.Contex
 		if err == nil {
 			return nil
 		}
+		if slow, isSlow := errors.AsType[slowReadError](err); isSlow {
+			return t.readTooSlowly(slow, settings.Timeout)
+		}
 		cutShort := expired(ctx) && errors.Is(err, context.DeadlineExceeded)
 		if cutShort && last != nil {
 			return t.timedOut(last, settings.Timeout)
@@ -128,7 +131,7 @@ func (t task) timedOut(last error, timeout time.Duration) error {
 	return &problem.Problem{
 		What:  fmt.Sprintf("cannot %s within %v", t.doing, timeout),
 		Where: "last error: " + reasons(last),
-		Fix:   fixAfterTimeout(last) + "; to wait longer, pass --timeout",
+		Fix:   fixAfterTimeout(last) + "; " + fixWaitLonger,
 		Err:   errors.Join(context.DeadlineExceeded, t.failed(last)),
 	}
 }

@@ -58,7 +58,7 @@ func (s Survey) run(ctx context.Context, c *Cluster) (v *health.View, leaderless
 		return nil, true, err
 	}
 	if run.last != nil && errors.Is(err, context.DeadlineExceeded) && remote.MissingCredential(err) == nil {
-		fix := "to wait longer, pass --timeout"
+		fix := fixWaitLonger
 		if run.last.HasNodeDown() {
 			fix = "start the nodes that are down, or check their logs; " + fix
 		}
@@ -81,12 +81,12 @@ type surveyor struct {
 	// These belong to the current attempt.
 	view      *health.View
 	addresses map[int32][]string // at which the client may reach each node of view
+	readTime  time.Duration      // of the reads of the metadata log that have succeeded
 
 	// These outlive an attempt.
 	last       *health.View // the newest complete view
 	leaderless bool         // no leader has responded to the last attempt
-	log        remote.LogReader
-	logErr     error // why the metadata log cannot be read; once it is set, no attempt reads the log
+	logErr     error        // why the metadata log cannot be read; once it is set, no attempt reads the log
 	// A client that has reached such nodes once is not behind a firewall, so their silence later is evidence.
 	reachedLeader, reachedVoters, reachedBrokers bool
 }
@@ -105,7 +105,11 @@ func (s *surveyor) attempt(ctx context.Context) error {
 		return err
 	}
 	s.reachedLeader = true
-	if err := s.survey(ctx, first); err != nil {
+	err = s.survey(ctx, first)
+	if slow := s.checkReadTime(); slow != nil {
+		return slow
+	}
+	if err != nil {
 		return err
 	}
 	if expired(ctx) { // requests have failed for lack of time, which says nothing about the nodes
@@ -141,6 +145,7 @@ func (s *surveyor) unseen(format string, args ...any) {
 func (s *surveyor) survey(ctx context.Context, first *health.Quorum) error {
 	s.view = &health.View{Watch: health.NewWatch(first), Connection: s.cluster.options.Connection}
 	s.addresses = map[int32][]string{}
+	s.readTime = 0
 	brief := s.timeFor(health.WatchTime)
 	addressesCtx, cancel := context.WithTimeout(ctx, brief)
 	addresses := askAddresses(addressesCtx, s.cluster)

@@ -14,25 +14,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/health"
-	"kstorage/internal/tools/remote"
 )
-
-// readLog reads the metadata log, if the survey needs it. A lasting error leaves the view incomplete.
-func (s *surveyor) readLog(ctx context.Context, q *health.Quorum) error {
-	if !s.cluster.options.Controllers || !s.Registrations || s.logErr != nil {
-		return nil
-	}
-	if s.log.ClusterID != q.ClusterID { // also if the addresses are of several clusters
-		s.log = remote.LogReader{ClusterID: q.ClusterID}
-	}
-	_, err := s.cluster.Log().catchUp(ctx, &s.log, q, nil)
-	if err == nil || s.retries(err) || expired(ctx) {
-		return err
-	}
-	s.logErr = err
-	s.log = remote.LogReader{}
-	return nil
-}
 
 // throughController adds the nodes and partitions. leader is the active controller.
 func (s *surveyor) throughController(ctx context.Context, leader Node) error {
@@ -53,7 +35,7 @@ func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 	case s.logErr != nil:
 		s.missMetadata(unreadable + reasons(s.logErr) + "; try --bootstrap-server")
 	case s.Registrations:
-		s.addImage(s.log.Backup().Image)
+		s.addImage(s.cluster.reader.Backup().Image)
 		return nil
 	}
 	// A controller does not list the brokers. To take every other observer for one makes no guard more lenient.

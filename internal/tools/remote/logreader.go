@@ -14,8 +14,14 @@ import (
 	"kstorage/internal/tools/backup"
 )
 
-// Progress reports how much of a part, "snapshot" or "log", has been fetched. total is positive.
+// Progress reports how much of a part has been fetched. total is positive.
 type Progress func(part string, done, total int64)
+
+// The parts of a Progress.
+const (
+	SnapshotPart = "snapshot" // in bytes
+	LogPart      = "log"      // in offsets
+)
 
 // LogReader fetches the committed metadata of one cluster. It keeps what it has read, so a second read fetches only
 // what is new. It sends only Fetch and FetchSnapshot, which need the CLUSTER_ACTION permission.
@@ -87,7 +93,7 @@ func (l *LogReader) CatchUp(ctx context.Context, source LogSource, end raft.Offs
 			if err != nil {
 				err = UnreadableError{err}
 			}
-			source.report("log", int64(l.builder.End().EndOffset), int64(end))
+			source.report(LogPart, int64(l.builder.End().EndOffset), int64(end))
 		}
 		if err != nil {
 			l.builder = nil // snapshots of different nodes differ in their bytes, so not even a snapshot can be resumed
@@ -171,6 +177,6 @@ func (s *snapshotStream) fetchChunk() error {
 	s.next.Position += int64(len(chunk))
 	s.chunk = chunk
 	s.last = s.next.Position >= size
-	s.source.report("snapshot", s.next.Position, size)
+	s.source.report(SnapshotPart, s.next.Position, size)
 	return nil
 }
