@@ -1,6 +1,11 @@
 package metadata
 
-import "kstorage/internal/kraft/record"
+import (
+	"maps"
+	"slices"
+
+	"kstorage/internal/kraft/record"
+)
 
 // bulkLoad applies the records of a snapshot. It holds back up to a chunk of partitions, so that the chunk is allocated
 // once. A chunk that grows row by row leaves up to three times its size as garbage, which raises the peak of a start.
@@ -8,9 +13,11 @@ type bulkLoad struct {
 	image   *Image
 	topic   *topic      // of pending
 	pending []Partition // valid, but not in the image yet
+
+	loads map[int32]load // not in the image yet either, whose tree is slower than a map
 }
 
-// apply is Image.apply. The image is complete only after flush.
+// apply is Image.apply. The image is complete only after finish.
 func (b *bulkLoad) apply(r record.Record) error {
 	partition, isPartition := r.(*record.Partition)
 	if !isPartition {
@@ -35,7 +42,21 @@ func (b *bulkLoad) apply(r record.Record) error {
 
 func (b *bulkLoad) flush() {
 	for at := range b.pending {
-		b.image.put(b.topic, &b.pending[at], len(b.pending)-1-at)
+		b.image.put(b.topic, &b.pending[at], len(b.pending)-1-at, b.countLoad)
 	}
 	b.pending = b.pending[:0]
+}
+
+func (b *bulkLoad) countLoad(broker int32, add load) {
+	sum := b.loads[broker]
+	sum.leads += add.leads
+	sum.replicas += add.replicas
+	b.loads[broker] = sum
+}
+
+func (b *bulkLoad) finish() {
+	b.flush()
+	for _, broker := range slices.Sorted(maps.Keys(b.loads)) {
+		b.image.countLoad(broker, b.loads[broker])
+	}
 }

@@ -24,11 +24,10 @@ type Image struct {
 	Epoch     raft.Epoch  // of that batch
 
 	migration      migrationState
+	minInSyncBound int16       // see MinInSyncBound
 	clusterID      string      // set exactly if metadata.version supports ClusterIdRecord: see Check
 	featuresOffset raft.Offset // see FeaturesOffset; set by the Loader
 	nextProducerID int64       // -1: no ProducerIdsRecord
-
-	minInSyncBound int // see MinInSyncBound
 
 	droppedID string      // see Downgrade
 	droppedAt raft.Offset // valid only if droppedID is set

@@ -86,7 +86,7 @@ func (l *Loader) LoadSnapshot(r io.Reader, file string, id raft.SnapshotID, now 
 	}
 	image := NewImage()
 	image.Epoch, image.Timestamp = id.Epoch, reader.Header.LastContainedLogTime
-	bulk := bulkLoad{image: image}
+	bulk := bulkLoad{image: image, loads: map[int32]load{}}
 	for e, err := range reader.Entries() {
 		if err != nil {
 			return err
@@ -98,7 +98,7 @@ func (l *Loader) LoadSnapshot(r io.Reader, file string, id raft.SnapshotID, now 
 			l.Inspect(e.Value)
 		}
 	}
-	bulk.flush()
+	bulk.finish()
 	image.Offset = id.EndOffset - 1
 	for _, b := range image.Brokers() {
 		b.RegisteredAt = image.Offset

@@ -19,6 +19,8 @@ func TestMinInSyncBound(t *testing.T) {
 		{"a", key, " 3 ", 3},
 		{"b", key, "2", 3},
 		{"b", key, "+4", 4},
+		{"b", key, "-65530", 4},
+		{"b", key, "65537", 32767},
 	} {
 		r := &record.Config{ResourceType: config.OfTopic, ResourceName: step.topic, Name: step.name, Value: &step.value}
 		if err := image.Replay(r, 0); err != nil {

@@ -258,22 +258,25 @@ func (i *Image) writableTopic(id uuid.UUID) (*topic, error) {
 	return t, nil
 }
 
+// loadCounter adds to the load of a broker. It is Image.countLoad, except in a bulkLoad.
+type loadCounter func(broker int32, add load)
+
 // count adds n to each counter that includes p.
-func (i *Image) count(p *Partition, n int) {
+func (i *Image) count(p *Partition, n int, countLoad loadCounter) {
 	tablesOf(i).topics.partitions += int32(n)
-	i.countLeader(p, n)
+	i.countLeader(p, n, countLoad)
 	for at := range p.Replicas.Len() {
 		if b := p.Replicas.At(at); p.Replicas.Index(b) == at { // a corrupt log may name a broker twice
-			i.countLoad(b, load{replicas: n})
+			countLoad(b, load{replicas: n})
 		}
 	}
 }
 
-func (i *Image) countLeader(p *Partition, n int) {
+func (i *Image) countLeader(p *Partition, n int, countLoad loadCounter) {
 	if !p.PreferredLeads() {
 		tablesOf(i).topics.unbalanced += int32(n)
 	}
-	i.countLoad(p.Leader, load{leads: n})
+	countLoad(p.Leader, load{leads: n})
 }
 
 func (i *Image) countLoad(broker int32, add load) {
@@ -316,7 +319,7 @@ func (i *Image) removeTopic(id uuid.UUID) error {
 	t := e.topic
 	all.lastWritten = nil
 	t.rows.each(new(Partition), func(p *Partition) bool {
-		i.count(p, -1)
+		i.count(p, -1, i.countLoad)
 		return true
 	})
 	all.ids.Delete(nameKey(t.name))
@@ -333,23 +336,23 @@ func (i *Image) SetPartition(topic uuid.UUID, p Partition) error {
 	if err != nil {
 		return err
 	}
-	i.put(t, &p, 0)
+	i.put(t, &p, 0, i.countLoad)
 	return nil
 }
 
 // put stores a valid partition in a writable topic. further is the number of its partitions that are known to follow.
-func (i *Image) put(t *topic, p *Partition, further int) {
+func (i *Image) put(t *topic, p *Partition, further int, countLoad loadCounter) {
 	if c, at, ok := t.rows.find(p.ID); ok {
 		stored := &t.rows.writable(c, i.owner).rows[at]
 		var old Partition
 		stored.unpack(&old)
-		i.count(&old, -1)
+		i.count(&old, -1, countLoad)
 		*stored = pack(p)
 	} else {
 		t.rows.insert(c, at, pack(p), further, i.owner)
 		t.partitions++
 	}
-	i.count(p, 1)
+	i.count(p, 1, countLoad)
 }
 
 // ChangePartition replays a PartitionChangeRecord.
@@ -371,11 +374,11 @@ func (i *Image) ChangePartition(c *record.PartitionChange) error {
 	}
 	switch {
 	case old.Replicas != p.Replicas:
-		i.count(&old, -1)
-		i.count(&p, 1)
+		i.count(&old, -1, i.countLoad)
+		i.count(&p, 1, i.countLoad)
 	case old.Leader != p.Leader:
-		i.countLeader(&old, -1)
-		i.countLeader(&p, 1)
+		i.countLeader(&old, -1, i.countLoad)
+		i.countLeader(&p, 1, i.countLoad)
 	}
 	*stored = pack(&p)
 	return nil

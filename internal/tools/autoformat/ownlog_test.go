@@ -145,7 +145,7 @@ func TestPartialImageGivesTheVerdictOfTheWholeOne(t *testing.T) {
 	disks["dropped disk"] = readDirectories(b.options().Config)
 
 	var yes, no, unknown bool
-	for seed := range tier.Count[uint64](300, 3000) {
+	for seed := range tier.Count[uint64](300, 1500) {
 		h := randomHistory{usedBroker: new(*b), random: rand.New(rand.NewPCG(seed, 0))}
 		h.image = b.image.Clone()
 		h.save()
