@@ -1,0 +1,3 @@
+package logdir
+
+import _ "kstorage/internal/testing/isolated"
