@@ -2,6 +2,8 @@ package nodetest
 
 import (
 	"os"
+	"os/exec"
+	"path/filepath"
 	"testing"
 )
 
@@ -16,5 +18,19 @@ func Scratch(t testing.TB) string {
 		return t.TempDir()
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
+
+// ExecutableScratch is Scratch for a test that runs programs from the directory. Docker mounts /dev/shm with noexec.
+func ExecutableScratch(t testing.TB) string {
+	dir := Scratch(t)
+	probe := filepath.Join(dir, "probe")
+	if err := os.WriteFile(probe, nil, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	defer os.Remove(probe)
+	if _, err := exec.LookPath(probe); err != nil {
+		return t.TempDir()
+	}
 	return dir
 }

@@ -185,7 +185,7 @@ func TestNoScaffolding(t *testing.T) {
 func checkPage(t *testing.T, bin, name string, steps []step) {
 	examples, err := filepath.Abs(root + "examples")
 	check(t, err)
-	r := &runner{programs: bin, examples: examples, dir: nodetest.Scratch(t), outputs: t.TempDir()}
+	r := &runner{programs: bin, examples: examples, dir: nodetest.ExecutableScratch(t), outputs: t.TempDir()}
 	ended := r.run(t, steps)
 	page := read(t, name)
 	said, printed := ids{}, ids{}
