@@ -93,7 +93,7 @@ func (r *run) stillPlanned(ctx context.Context, batch Plan, reordered orders) ([
 		if !isOurs {
 			order = d.assignment()
 		}
-		if p, exists := now[key]; exists && p.hasOrder(order) && d.stillHolds(p, r.Lost) {
+		if p, exists := now[key]; exists && p.hasOrder(order) && d.stillHolds(p) {
 			keys = append(keys, key)
 		}
 	}
@@ -107,10 +107,10 @@ func (r *run) elect(ctx context.Context, keys []Key) error {
 }
 
 // stillHolds reports whether an election would now choose the planned leader, and for the same reasons. A lost replica
-// may have started meanwhile, if the winner has all its records.
-func (d Decision) stillHolds(p Partition, lost Lost) bool {
+// may have started meanwhile, if the winner has all its records. A reading stays surpassed while no log changes.
+func (d Decision) stillHolds(p Partition) bool {
 	p.FixedOrder = true
-	again := decide(p, lost)
+	again := decide(p, Lost{brokers: d.declared})
 	ends := again.endOffsets()
 	for broker, planned := range d.endOffsets() {
 		if end, isRead := ends[broker]; !isRead || end != planned {

@@ -56,13 +56,14 @@ type Decision struct {
 	Brokers   []int32         `json:"brokers"` // to start, to stop, to repair or to wait for
 
 	seen     Partition // what the decision rests on
-	declared []int32   // the brokers whose replicas are declared lost, even if they run
+	declared []int32   // the brokers whose replicas are declared lost, even if they run, or are surpassed
 }
 
 func decide(p Partition, lost Lost) Decision {
 	d := Decision{Topic: p.Topic, Partition: p.ID, Leader: metadata.NoLeader, Brokers: []int32{}, seen: p}
 	for _, r := range p.Replicas {
-		isLost := lost.has(r.Broker, p.Topic, p.ID)
+		read, wasRead := lost.readings.of(&p, r)
+		isLost := lost.has(r.Broker, p.Topic, p.ID) || (wasRead && d.surpasses(read))
 		if isLost {
 			d.declared = append(d.declared, r.Broker)
 		}

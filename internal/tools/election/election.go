@@ -19,7 +19,8 @@
 // A Step gives up only a replica that was read to be no better than another one, or that the operator has declared
 // lost. The controller also elects by itself when a broker starts, so a forecast of its choice orders the steps: a last
 // leader with a worse log stops first, and a last leader that is down starts first. The forecast knows nothing about
-// the logs that were not read, so it never calls a start safe, and StartWarning does not depend on it.
+// the logs that were not read, so it never calls a start safe, and StartWarning does not depend on it. The command
+// of a stop carries what was read of that broker's other logs, so that a later run can compare them without a start.
 //
 // Run carries out a plan, in batches:
 //
@@ -48,7 +49,7 @@ type Log struct {
 	LastEpoch   int32 `json:"lastEpoch"` // the leader epoch of its last record, or NoEpoch
 }
 
-// NoEpoch is the LastEpoch of a log without records, and of a log that is the only one with records.
+// NoEpoch is the LastEpoch of a log without records, and of one whose epoch no comparison has needed.
 const NoEpoch int32 = -1
 
 // compareLogs needs no epoch for a log without records: all offsets below its end have expired.
@@ -96,6 +97,7 @@ type Partition struct {
 	// FixedOrder is set if a reassignment runs, which a reordering would replace, or if the controller refuses one.
 	FixedOrder    bool
 	AllowsUnclean evidence.Fact // its topic's UncleanKey, as the controller applies it
+	WantsEpochs   bool          // even the only log with records NeedsEpoch
 }
 
 // Key identifies a partition. A topic that is created again under its name has other keys.
@@ -120,7 +122,7 @@ func brokersOf(replicas []Replica) (ids []int32) {
 // NeedsEpoch reports whether the offsets alone cannot show how the log of a replica compares with the others.
 func (p *Partition) NeedsEpoch(r Replica) bool {
 	isRival := func(other Replica) bool { return other.Broker != r.Broker && other.hasRecords() }
-	return r.hasRecords() && slices.ContainsFunc(p.Replicas, isRival)
+	return r.hasRecords() && (p.WantsEpochs || slices.ContainsFunc(p.Replicas, isRival))
 }
 
 // OlderLogs returns the broker with the best log, and the replicas whose logs end in an older epoch, and are no longer.

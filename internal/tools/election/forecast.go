@@ -40,11 +40,21 @@ func (d Decision) badWinners(started []int32) []Replica {
 	return slices.DeleteFunc(d.selfElected(started), func(r Replica) bool {
 		isWorse := !r.Log.IsUnknown() && !d.hasBestLog(r.Broker)
 		mayBeEmpty := slices.Contains(d.declared, r.Broker) && !r.hasRecords()
-		mayLose := func(other Replica) bool {
-			isLost := slices.Contains(d.BrokersIn(DeclaredLost), other.Broker)
-			return other.Broker != r.Broker && !isLost && !d.includes(r, other)
-		}
-		return !(isWorse || mayBeEmpty) || !slices.ContainsFunc(d.seen.Replicas, mayLose)
+		return !(isWorse || mayBeEmpty) || !d.mayCostRecords(r)
+	})
+}
+
+// uncomparedLeaders returns the last leaders among selfElected, if another replica may have records.
+func (d Decision) uncomparedLeaders(started []int32) []int32 {
+	winners := slices.DeleteFunc(d.selfElected(started), func(r Replica) bool { return !d.mayCostRecords(r) })
+	return common(brokersOf(winners), d.seen.lastLeaders())
+}
+
+// mayCostRecords reports whether a winner may lack records of a replica that is not lost.
+func (d Decision) mayCostRecords(winner Replica) bool {
+	return slices.ContainsFunc(d.seen.Replicas, func(other Replica) bool {
+		isLost := slices.Contains(d.BrokersIn(DeclaredLost), other.Broker)
+		return other.Broker != winner.Broker && !isLost && !d.includes(winner, other)
 	})
 }
 

@@ -17,10 +17,12 @@ import (
 //	2,3:orders:0:4
 //
 // The second form is for a broker that has lost one of several disks. Its other disks may have the best log of other
-// partitions. The zero value declares nothing.
+// partitions. The steps add a third form, with the readings of a broker that they stop. It gives up a replica only
+// while a running log surpasses it. The zero value declares nothing.
 type Lost struct {
 	brokers  []int32
 	replicas map[lostReplica]bool
+	readings readings
 }
 
 type lostReplica struct {
@@ -31,7 +33,7 @@ type lostReplica struct {
 
 // ParseLost reads the text of a Lost.
 func ParseLost(list string) (Lost, error) {
-	var lost Lost
+	lost := Lost{readings: readings{}}
 	for entry := range strings.SplitSeq(list, ",") {
 		if err := lost.addEntry(strings.TrimSpace(entry)); err != nil {
 			return Lost{}, err
@@ -43,6 +45,9 @@ func ParseLost(list string) (Lost, error) {
 func (l *Lost) addEntry(entry string) error {
 	if entry == "" {
 		return nil
+	}
+	if text, found := strings.CutPrefix(entry, readingsPrefix); found {
+		return l.readings.parse(text)
 	}
 	invalid := fmt.Errorf("%q is neither a node id nor ID:TOPIC:PARTITION", entry)
 	fields := strings.Split(entry, ":")
@@ -95,14 +100,15 @@ func (l Lost) narrowed(plan Plan, running []int32) Lost {
 
 // withoutBrokers returns a copy that declares no replica of these brokers.
 func (l Lost) withoutBrokers(ids []int32) Lost {
-	rest := Lost{brokers: without(l.brokers, ids), replicas: maps.Clone(l.replicas)}
+	rest := Lost{brokers: without(l.brokers, ids), replicas: maps.Clone(l.replicas), readings: maps.Clone(l.readings)}
 	maps.DeleteFunc(rest.replicas, func(r lostReplica, _ bool) bool { return slices.Contains(ids, r.broker) })
+	maps.DeleteFunc(rest.readings, func(k readingKey, _ reading) bool { return slices.Contains(ids, k.broker) })
 	return rest
 }
 
 // with returns a copy that also declares some replicas of each partition of a plan.
 func (l Lost) with(plan Plan, brokers func(Decision) []int32) Lost {
-	more := Lost{brokers: l.brokers, replicas: maps.Clone(l.replicas)}
+	more := Lost{brokers: l.brokers, replicas: maps.Clone(l.replicas), readings: l.readings}
 	for _, d := range plan {
 		for _, broker := range brokers(d) {
 			more.AddReplica(broker, d.Topic, d.Partition)
@@ -123,11 +129,36 @@ func (l Lost) namesPartitionsOf(broker int32) bool {
 
 func (l Lost) String() string { return strings.Join(l.lists(), ",") }
 
-// listBytes is the length at which a list ends. Linux refuses to start a program with an argument of 128 KiB.
-const listBytes = 100_000
+// Linux refuses to start a program with an argument of 128 KiB. Under sh -c or ssh, a whole command is one argument.
+const (
+	listBytes = 100_000 // the length at which a list of declarations ends
+	textBytes = 125_000 // the readings do not make the whole text longer than this
+)
 
 // lists returns the text in parts, each for one --lost-disks.
-func (l Lost) lists() (lists []string) {
+func (l Lost) lists() []string {
+	lists := l.declarations()
+	entry, _ := l.readingsEntry()
+	switch {
+	case entry == "":
+	case lists == nil:
+		lists = []string{entry}
+	default:
+		lists[len(lists)-1] += "," + entry
+	}
+	return lists
+}
+
+// readingsEntry returns the readings that fit. An omitted one only makes a later plan wait for that replica.
+func (l Lost) readingsEntry() (entry string, omitted int) {
+	if len(l.readings) == 0 {
+		return "", 0
+	}
+	return l.readings.text(textBytes - len(strings.Join(l.declarations(), ",")))
+}
+
+// declarations returns the lists without the readings.
+func (l Lost) declarations() (lists []string) {
 	list := []byte(problem.IDs(l.brokers))
 	var previous lostReplica
 	for _, r := range slices.SortedFunc(maps.Keys(l.replicas), compareLostReplicas) {

@@ -22,6 +22,7 @@ func TestParseLost(t *testing.T) {
 
 func FuzzParseLost(f *testing.F) {
 	f.Add("2,3:orders:0:4")
+	f.Add(Lost{readings: readings{{broker: 3}: {endOffset: 80}}}.String())
 	f.Fuzz(func(t *testing.T, list string) {
 		lost, err := ParseLost(list)
 		if err != nil {

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/google/uuid"
+
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/kraft/metadata"
 )
@@ -22,6 +24,7 @@ const (
 	wholeLog      records = 0b0011
 	divergedShort records = 0b0101 // an unclean election has passed over these two
 	divergedLong  records = 0b1101
+	allRecords    records = 0b1111
 )
 
 var (
@@ -67,6 +70,8 @@ type outage struct {
 	logs   [2]logs
 	lost   string // the list of --lost-disks
 
+	leaderEpochs [2]int32 // rise only when a partition goes offline, because a plan reads no others
+
 	hidesSetting   bool    // the client cannot read UncleanKey
 	isCombined     bool    // each node is a voter too
 	onlyController [3]bool // the operator has stopped only the broker role there
@@ -80,8 +85,12 @@ func (o outage) String() string {
 // in returns the outage in other states. The running replicas truncate their logs to that of their leader. None
 // catches up, because that could only save records.
 func (o outage) in(next states) outage {
+	before := o.states
 	o.states = next
 	for i, s := range next.all() {
+		if s.isOffline() && !before[i].isOffline() {
+			o.leaderEpochs[i]++
+		}
 		for broker, phase := range s.phases {
 			if phase == serving && !s.isOffline() {
 				o.logs[i][broker] &= o.logs[i][s.Leader]
@@ -115,9 +124,12 @@ func (o outage) nodesUp() []int32 {
 func (o outage) hasQuorum() bool { return !o.isCombined || len(o.nodesUp()) >= 2 }
 
 // partition returns what a client sees.
-func (o outage) partition(i int) Partition {
+func (o outage) partition(i int, wantsEpochs bool) Partition {
 	s := o.states[i]
 	p := Partition{Topic: topics[i], Leader: s.Leader, ISR: s.ISR, ELR: s.ELR, LastKnownELR: s.LastKnownELR}
+	p.TopicID = uuid.UUID{1, byte(i)}
+	p.LeaderEpoch = o.leaderEpochs[i]
+	p.WantsEpochs = wantsEpochs
 	if !o.hidesSetting {
 		p.AllowsUnclean = evidence.Is(s.isUnclean)
 	}
@@ -130,6 +142,12 @@ func (o outage) partition(i int) Partition {
 			r.IsController = o.isCombined
 		}
 		p.Replicas = append(p.Replicas, r)
+	}
+	for i, r := range p.Replicas {
+		if log, isRead := r.Log.Get(); isRead && !p.NeedsEpoch(r) {
+			log.LastEpoch = NoEpoch
+			p.Replicas[i].Log = evidence.Of(log)
+		}
 	}
 	best, older := p.OlderLogs()
 	for _, r := range older {
@@ -156,7 +174,7 @@ func (o *outage) Survey(context.Context, Lost) (*Outage, error) {
 		found.VotersUp = o.nodesUp()
 	}
 	for i, s := range o.states.all() {
-		p := o.partition(i)
+		p := o.partition(i, false)
 		found.Unclean[p.Topic] = Unclean{Allowed: p.AllowsUnclean}
 		if s.isOffline() {
 			found.Partitions = append(found.Partitions, p)
@@ -170,11 +188,19 @@ func (o *outage) Survey(context.Context, Lost) (*Outage, error) {
 func indexOf(topic string) int { return slices.Index(topics[:], topic) }
 
 func (o *outage) Look(_ context.Context, keys []Key) (map[Key]Partition, error) {
+	return o.partitions(keys, false), nil
+}
+
+func (o *outage) LookAtEpochs(_ context.Context, keys []Key) (map[Key]Partition, error) {
+	return o.partitions(keys, true), nil
+}
+
+func (o outage) partitions(keys []Key, wantsEpochs bool) map[Key]Partition {
 	found := map[Key]Partition{}
 	for _, key := range keys {
-		found[key] = o.partition(indexOf(key.Topic))
+		found[key] = o.partition(indexOf(key.Topic), wantsEpochs)
 	}
-	return found, nil
+	return found
 }
 
 func (o *outage) LookAtLogs(ctx context.Context, keys []Key) (map[Key]Partition, error) {

@@ -148,6 +148,9 @@ func (e *enumeration) elect(a *advice, o outage, step Step) {
 		e.fault("the election fails", o, err)
 		return
 	}
+	if twice, err := e.run(&o, a.lost, printed(printedCode, step.Command)); err != nil || len(twice.Elected) > 0 {
+		e.fault("the line elects again", o, err)
+	}
 	a.ends = []states{o.states}
 	a.lost = result.Lost.String()
 }

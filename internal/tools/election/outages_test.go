@@ -24,10 +24,11 @@ import (
 //     No warning excuses that. In two cases, the step that prevents a likely loss can cause an unlikely one:
 //     it stops a starting broker whose empty replica of another partition could win (losesEligibility), or it turns off
 //     unclean elections that were allowed only after a replica outside the ELR had started (isElectionDue).
+//   - Each record that survives without the readings in the commands also survives with them. That has no exception.
 
 var (
-	seed    = flag.Uint64("seed", 1, "the seed of TestOutagesOfTwoPartitions")
-	samples = flag.Int("outages", 4000, "how many outages TestOutagesOfTwoPartitions draws for each kind of cluster")
+	seed    = flag.Uint64("seed", 1, "the seed of the tests that draw outages")
+	samples = flag.Int("outages", 4000, "how many outages these tests draw for each kind of cluster")
 )
 
 // clusterKind has the settings that decide which states the controller can reach.
@@ -138,11 +139,15 @@ func TestOutagesOfTwoPartitions(t *testing.T) {
 						e.play(o)
 					}
 				}
-				if t.Failed() {
-					t.Logf("replay: go test ./internal/tools/election -run TestOutagesOf -seed=%d -outages=%d", *seed, *samples)
-				}
+				logReplay(t)
 			})
 		}
+	}
+}
+
+func logReplay(t *testing.T) {
+	if t.Failed() {
+		t.Logf("replay: go test ./internal/tools/election -run TestOutagesOf -seed=%d -outages=%d", *seed, *samples)
 	}
 }
 
@@ -192,25 +197,27 @@ type perPartition [2]records
 // position is where the operator stands between two steps. Many outages lead to the same one.
 type position struct {
 	outage
-	saved perPartition // these need not survive
+	saved         perPartition // these need not survive
+	dropsReadings bool         // the operator deletes them from each command
 }
 
 type enumeration struct {
 	*testing.T
 	settlings
 	played int
-	kept   map[position]perPartition // the results of follow
-	advice map[outage]*advice        // by outage.withReadLogs
+	gained int                  // the outages in which the readings save records
+	kept   map[position]outcome // the results of follow
+	advice map[outage]*advice   // by outage.withReadLogs
 	lists  map[string]Lost
 	faults map[string]int
 }
 
 func newEnumeration(t *testing.T) *enumeration {
 	e := &enumeration{
-		T: t, settlings: settlings{}, kept: map[position]perPartition{}, advice: map[outage]*advice{},
+		T: t, settlings: settlings{}, kept: map[position]outcome{}, advice: map[outage]*advice{},
 		lists: map[string]Lost{}, faults: map[string]int{},
 	}
-	t.Cleanup(func() { t.Logf("%d outages, faults: %v", e.played, e.faults) })
+	t.Cleanup(func() { t.Logf("%d outages, the readings help in %d, faults: %v", e.played, e.gained, e.faults) })
 	return e
 }
 
@@ -230,7 +237,10 @@ func (e *enumeration) play(o outage) {
 		clear(e.advice)
 	}
 	e.played++
-	kept := e.follow(position{o, e.disowned(o)}, nil)
+	result := e.follow(position{outage: o, saved: e.disowned(o)}, nil)
+	if result.hasReadings {
+		e.checkReadings(o, result)
+	}
 	if !e.isComparable(o) {
 		return
 	}
@@ -239,7 +249,7 @@ func (e *enumeration) play(o outage) {
 		for _, winner := range s.plainWinners() {
 			worst &= o.logs[i].keptBy(winner)
 		}
-		if worst&^kept[i] == 0 {
+		if worst&^result.excused[i] == 0 {
 			continue
 		}
 		first := e.adviceFor(o.withReadLogs())
@@ -288,11 +298,30 @@ func (e *enumeration) losesEligibility(o outage, i int, end states) bool {
 	})
 }
 
-// follow takes the steps to their end. It returns the records that survive in each order of the starts. After a step
-// that losesEligibility, all records of that partition count as kept.
-func (e *enumeration) follow(at position, taken []string) perPartition {
+// outcome is where the steps lead from a position.
+type outcome struct {
+	left        perPartition // the records that survive in each order of the starts
+	excused     perPartition // the same, but with all records of a partition after a step that losesEligibility
+	hasReadings bool         // in any command on the way
+}
+
+// add takes in another order of the starts.
+func (o *outcome) add(other outcome) {
+	for i := range o.left {
+		o.left[i] &= other.left[i]
+		o.excused[i] &= other.excused[i]
+	}
+	o.hasReadings = o.hasReadings || other.hasReadings
+}
+
+// follow takes the steps to their end.
+func (e *enumeration) follow(at position, taken []string) outcome {
 	const maxSteps = 12
-	kept := perPartition{wholeLog, wholeLog}
+	if at.dropsReadings {
+		at.lost = withoutReadings(at.lost)
+	}
+	all := perPartition{allRecords, allRecords}
+	kept := outcome{left: all, excused: all, hasReadings: strings.Contains(at.lost, readingsPrefix)}
 	if len(taken) > maxSteps {
 		e.fault("the steps lead in a circle", at.outage, taken)
 		return kept
@@ -304,12 +333,11 @@ func (e *enumeration) follow(at position, taken []string) perPartition {
 	}
 	a := e.adviceFor(at.withReadLogs())
 	taken = append(slices.Clip(taken), a.text)
-	keepOnly := func(left perPartition) { kept = perPartition{kept[0] & left[0], kept[1] & left[1]} }
 	if a.ifEmpty != nil && at.logs[0].on(a.ifEmpty...)|at.logs[1].on(a.ifEmpty...) == emptyLog {
 		next := at
 		next.outage = at.in(at.states.after(stop, a.ifEmpty...))
 		next.lost = a.lostIfEmpty
-		keepOnly(e.follow(next, taken))
+		kept.add(e.follow(next, taken))
 	}
 	for _, end := range a.ends {
 		next := at
@@ -321,16 +349,16 @@ func (e *enumeration) follow(at position, taken []string) perPartition {
 		}
 		next.saved = e.checkStep(at.outage, a, next, taken)
 		if a.isLast {
-			keepOnly(next.left())
+			kept.add(outcome{left: next.left(), excused: next.left()})
 			continue
 		}
-		left := e.follow(next, taken)
+		rest := e.follow(next, taken)
 		for i := range end.all() {
 			if e.losesEligibility(at.outage, i, end) {
-				left[i] = wholeLog
+				rest.excused[i] = allRecords
 			}
 		}
-		keepOnly(left)
+		kept.add(rest)
 	}
 	if len(taken) > 1 {
 		e.kept[at] = kept

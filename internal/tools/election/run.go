@@ -43,6 +43,8 @@ type Cluster interface {
 	Look(ctx context.Context, keys []Key) (map[Key]Partition, error)
 	// LookAtLogs is Look with the logs of the offline partitions. It ends with a check that the rest is still current.
 	LookAtLogs(ctx context.Context, keys []Key) (map[Key]Partition, error)
+	// LookAtEpochs returns those of the partitions that are offline, with the epoch of each log that has records.
+	LookAtEpochs(ctx context.Context, keys []Key) (map[Key]Partition, error)
 	// Reorder and Elect each send one request, once. After an error, that request may still have taken effect.
 	Reorder(ctx context.Context, assignments []Assignment) (Refusals, error)
 	Elect(ctx context.Context, keys []Key) (Refusals, error)
@@ -123,6 +125,7 @@ func (r *run) survey(ctx context.Context) error {
 	}
 	r.Outage = outage
 	r.Plan = NewPlan(outage.Partitions, r.Lost)
+	r.addEpochs(ctx)
 	r.Risks = r.Plan.Warnings(outage, r.Lost)
 	return nil
 }

@@ -60,6 +60,10 @@ func (c *racingCluster) Look(context.Context, []Key) (map[Key]Partition, error) 
 	return map[Key]Partition{p.Key(): p}, nil
 }
 
+func (c *racingCluster) LookAtEpochs(ctx context.Context, keys []Key) (map[Key]Partition, error) {
+	return c.Look(ctx, keys)
+}
+
 func (c *racingCluster) LookAtLogs(ctx context.Context, keys []Key) (map[Key]Partition, error) {
 	return c.Look(ctx, keys)
 }

@@ -38,6 +38,7 @@ func (in Invocation) command(lost Lost) string { return Command(in.Connection, l
 // Steps returns what the operator does to carry out a plan. Their number does not grow with that of the partitions.
 func (p Plan) Steps(in Invocation) []Step {
 	in.Lost = in.Lost.narrowed(p, p.With(StopBroker, StopFirst, StopEarlier).Brokers())
+	in.Lost.readings = in.Lost.readings.current(p)
 	checks := p.With(CheckDisks).checkSteps(in)
 	// The next run could not see that these brokers are starting, and would give them up.
 	in.Lost = in.Lost.withoutBrokers(p.brokersWhere(func(r Replica) bool { return r.IsController && r.isStarting() }))
@@ -58,7 +59,7 @@ func (p Plan) Steps(in Invocation) []Step {
 func (p Plan) electionSteps(in Invocation) []Step {
 	ready := p.With(Elect, Reorder)
 	if len(ready) == 0 {
-		return p.With(StopEarlier).stopEarlierSteps(in)
+		return p.stopEarlierSteps(in)
 	}
 	text := fmt.Sprintf("Elect %s for %s.", problem.Named("broker", ready.Leaders()), ready.counted())
 	if lost := ready.LostBrokers(); len(lost) > 0 {

@@ -35,23 +35,25 @@ func (p Plan) stopSteps(in Invocation) []Step {
 	if !stops.IsUrgent() {
 		when = "first"
 	}
-	return stops.stopping(in, fmt.Sprintf(" %s, or Kafka elects a shorter log for %s.", when, stops.counted()))
+	return stops.stopping(in, p, fmt.Sprintf(" %s, or Kafka elects a shorter log for %s.", when, stops.counted()))
 }
 
 // stopEarlierSteps names one set of brokers at a time. Another partition may have its best log on one of them.
 func (p Plan) stopEarlierSteps(in Invocation) []Step {
-	if len(p) == 0 {
+	stops := p.With(StopEarlier)
+	if len(stops) == 0 {
 		return nil
 	}
-	brokers := slices.MinFunc(p, func(a, b Decision) int { return len(a.Brokers) - len(b.Brokers) }).Brokers
-	served := p.where(func(d Decision) bool { return slices.Equal(d.Brokers, brokers) })
-	return served.stopping(in,
+	brokers := slices.MinFunc(stops, func(a, b Decision) int { return len(a.Brokers) - len(b.Brokers) }).Brokers
+	served := stops.where(func(d Decision) bool { return slices.Equal(d.Brokers, brokers) })
+	return served.stopping(in, p,
 		fmt.Sprintf(", because a shorter log comes first in %s whose replicas cannot be reordered.", served.counted()))
 }
 
 // stopping returns the step that stops the brokers of the decisions. why ends its first sentence. Its command gives up
 // the stopped replicas that the elections do not need. The next plan would otherwise ask to start their brokers again.
-func (p Plan) stopping(in Invocation, why string) []Step {
+// It also carries their other logs of the whole plan.
+func (p Plan) stopping(in Invocation, whole Plan, why string) []Step {
 	stopped := p.Brokers()
 	lost := in.Lost.with(p, func(d Decision) []int32 {
 		if len(without(d.bestBrokers(), stopped)) == 0 {
@@ -59,10 +61,12 @@ func (p Plan) stopping(in Invocation, why string) []Step {
 		}
 		return common(d.BrokersIn(Running), stopped)
 	})
+	lost = lost.withReadings(whole, stopped)
 	text := "Stop " + problem.Named("broker", stopped) + why +
 		" Then run this instead of the other steps. Start each stopped broker again after the election."
 	if len(without(p.Survivors(), stopped)) == 0 {
 		text += " If the command then reaches no broker, use --bootstrap-controller."
 	}
-	return []Step{{Text: text + in.Outage.stopWarning(stopped) + p.divergenceWarning(), Command: in.command(lost)}}
+	text += in.Outage.stopWarning(stopped) + lost.roomWarning() + p.divergenceWarning()
+	return []Step{{Text: text, Command: in.command(lost)}}
 }

@@ -35,6 +35,26 @@ func (p Plan) divergenceWarning() string {
 		problem.Named("broker", brokers), problem.ForCount(brokers, "its", "their"), files)
 }
 
+// roomWarning is for a stop whose command cannot carry all readings.
+func (l Lost) roomWarning() string {
+	_, omitted := l.readingsEntry()
+	if omitted == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" The command has no room for what was read of %s, which a later run therefore cannot compare.",
+		problem.Counted(omitted, "log"))
+}
+
+// lastLeaderWarning is for a start after which the next run may come too late.
+func (p Plan) lastLeaderWarning(started []int32) string {
+	leaders := p.waiting().collect(func(d Decision) []int32 { return d.uncomparedLeaders(started) })
+	if len(leaders) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" Where %s led last, Kafka may elect %s at once: no comparison of the logs comes first.",
+		problem.Named("broker", leaders), problem.ForCount(leaders, "it", "them"))
+}
+
 // lostWinnerWarning is for a start that harms a partition, because the start of each other broker would do so too.
 func (p Plan) lostWinnerWarning(started []int32) string {
 	harmed := p.harmedBy(started...)
