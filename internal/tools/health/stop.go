@@ -8,6 +8,8 @@ import (
 
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
+	"kstorage/internal/kraft/metadata"
 )
 
 // StopRequest names the node that is to stop, and has the operator's options.
@@ -167,6 +169,7 @@ func (v *View) votersWithout(id int32) (remaining []int32, unreachable []string)
 // stopEffects counts the partitions of a stopping node by what would happen to them.
 type stopEffects struct {
 	// These forbid the stop.
+	offline        Tally // it has no leader now, and the node may have its best log
 	leaderless     Tally // no other replica is in sync
 	belowMinimum   Tally // too few other replicas are in sync
 	unknownMinimum Tally // min.insync.replicas is not known
@@ -184,6 +187,8 @@ func (e *stopEffects) add(p *Partition, minimums map[int32]evidence.Value[int], 
 	switch {
 	case others == 0:
 		e.singleReplica.add(p)
+	case inSync == 0 && p.Leader == metadata.NoLeader:
+		e.offline.add(p)
 	case inSync == 0:
 		e.leaderless.add(p)
 	case !minimumKnown:
@@ -197,6 +202,13 @@ func (e *stopEffects) add(p *Partition, minimums map[int32]evidence.Value[int], 
 	case others < minimum:
 		e.noSpareReplica.add(p)
 	}
+}
+
+// offlineSentence refers to elect, whose steps may ask for the very stop that this check refuses.
+func (e *stopEffects) offlineSentence() []string {
+	verb := problem.ForCount(e.offline.Names, "is", "are")
+	return e.offline.sentence(fmt.Sprintf("%s offline already: for offline partitions, the steps of %v replace this check",
+		verb, shell.Kstorage("elect")))
 }
 
 // checkPartitions returns the obstacles among the partitions of the node. unavailable has warnings about the partitions
@@ -218,6 +230,7 @@ func (v *View) checkPartitions(r StopRequest) (obstacles, unavailable []string) 
 	}
 
 	obstacles = slices.Concat(
+		effects.offlineSentence(),
 		effects.leaderless.sentence("would have no leader"),
 		effects.belowMinimum.sentence("would be below min.insync.replicas"),
 	)

@@ -79,6 +79,8 @@ func TestCanStop(t *testing.T) {
 		"the last of the ISR":                 {cluster: with(partition(brokers, ids(4), 1)), id: 4, no: "no leader"},
 		"a partition of others":               {cluster: with(partition(ids(5, 6), nil, 0)), id: 4},
 		"one replica":                         {cluster: with(partition(ids(4), ids(4), 0)), id: 4, warning: "offline"},
+		"an offline partition": {cluster: with(partition(brokers, nil, 1)), id: 4,
+			no: "1 partition (t-0) is offline already: for offline partitions, the steps of kstorage elect replace this"},
 		"no replica to spare": {
 			cluster: with(partition(ids(4, 5), ids(4, 5), 0)), id: 4, warning: "refuse acks=all"},
 		"none to spare, and one is missing": {cluster: with(partition(brokers, ids(4, 5), 3)), id: 4, no: "below"},
