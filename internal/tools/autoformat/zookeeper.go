@@ -36,8 +36,19 @@ func (n *node) warnOfIgnoredMigration() {
 
 // judgeRollback keeps a former ZooKeeper broker without a metadata log out of a cluster that has never known it. Such
 // a cluster lacks its topics. After a lost disk, the leader still has the broker's registration.
+//
+// If that leader's level excludes ZooKeeper, the migration is final, and no later advice mentions a rollback. The level
+// of a cluster that does not know the broker shows nothing about its migration.
 func (n *joiningNode) judgeRollback(view clusterView) *problem.Problem {
-	if n.migration.Stage != storedlog.LogMissing || !view.isNewBroker {
+	if n.migration.Stage != storedlog.LogMissing {
+		return nil
+	}
+	image := view.metadata.Image
+	isKnown := image.Broker(n.Config.NodeID) != nil || image.Replicas(n.Config.NodeID) > 0
+	if isKnown && image.MetadataVersion().ExcludesZooKeeper() {
+		n.migration.Stage = storedlog.UnderKRaft
+	}
+	if !view.isNewBroker {
 		return nil
 	}
 	return &problem.Problem{
