@@ -63,6 +63,13 @@ func newOutageOf(t *testing.T, roles string) *brokerOutage {
 	return &brokerOutage{t: t, cluster: c, loading: map[int]func(){}, copies: map[int]string{}}
 }
 
+// addDisk gives a broker a second log directory, before boot.
+func (o *brokerOutage) addDisk(id int) {
+	b := o.broker(id)
+	b.dirs = append(b.dirs, b.dir()+"/d2")
+	b.properties = append(b.properties, "log.dirs="+strings.Join(b.dirs, ","))
+}
+
 // boot starts the brokers, and writes records to each partition of an assignment, which more options may follow.
 func (o *brokerOutage) boot(layout string, records int) {
 	for _, b := range o.cluster.brokers {

@@ -149,9 +149,7 @@ func (o *brokerOutage) onlyHiddenFiles() {
 
 // deadDisk: the last leader restarts without one of its two disks, each of which has one partition.
 func (o *brokerOutage) deadDisk() {
-	b := o.broker(4)
-	b.dirs = append(b.dirs, b.dir()+"/d2")
-	b.properties = append(b.properties, "log.dirs="+strings.Join(b.dirs, ","))
+	o.addDisk(4)
 	o.boot("4:3:2,4:3:2", 100)
 	o.crash(2, 3)
 	o.stop(4)
@@ -159,6 +157,7 @@ func (o *brokerOutage) deadDisk() {
 	o.start(2, 3, 4)
 	const failed = `(?s)4: failed, 3: 100 .*1\. Repair the failed disk of broker 4`
 	o.plan(o.throughController(), failed)
+	o.plan(strings.Replace(o.throughBrokers(), "elect", "status --can-stop 4", 1), `is offline already`)
 	o.follow(alternativeIn(o.plan(o.throughBrokers(), failed)))
 	o.cluster.waitPartitions(o.t, "broker 2 in sync", func(p partition) bool { return slices.Contains(p.isr, "2") })
 	o.requireRecords(100, 100)

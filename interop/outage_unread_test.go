@@ -3,18 +3,10 @@
 package interop
 
 import (
-	"cmp"
-	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
-	"kstorage/interop/kafkajars"
 	"kstorage/interop/sweep"
 )
 
@@ -45,6 +37,17 @@ func TestOutageOfUnreadLogs(t *testing.T) {
 	}
 	inSweep("combined nodes", func(t *testing.T) { newCombinedOutage(t).quorumElectsShortLog() })
 	inSweep("lossless way", func(t *testing.T) { newBrokerOutage(t).copyBestLogs() })
+	inSweep("lossless way with two disks", func(t *testing.T) { newBrokerOutage(t).copyToSecondDisk() })
+	inSweep("lossless way with expired logs", func(t *testing.T) { newBrokerOutage(t).copyExpiredLog() })
+	t.Run("stopped leader", func(t *testing.T) {
+		o := newBrokerOutage(t)
+		o.stoppedLeaderIsCompared(o.throughBrokers())
+	})
+	inSweep("stopped leader under Kafka", func(t *testing.T) {
+		o := newOutageUnder(t, ofKafka)
+		o.stoppedLeaderIsCompared(o.throughController())
+	})
+	inSweep("older epoch", func(t *testing.T) { newBrokerOutage(t).longerLogHasOlderEpoch() })
 }
 
 // quorumElectsShortLog: nodes 3 and 4 must start for a quorum, and Kafka then elects one of their short logs.
@@ -144,79 +147,36 @@ func (o *brokerOutage) uncleanElections(topicOptions string) {
 	o.finish(150)
 }
 
-// copyBestLogs follows "Keep every record" in docs/offline-partitions.md. No order of starts could keep these logs,
-// because each broker has the only whole log of a partition, and the last leader has lost the most.
-func (o *brokerOutage) copyBestLogs() {
-	o.boot("4:3:2,4:3:2,4:3:2", 100)
-	o.stop(2)
+// stoppedLeaderIsCompared: the last leader stops for orders-0. It has the best log of orders-1 and orders-2 only until
+// broker 3 starts. In orders-2, no two logs with records ever run together. In orders-3, it does have the best log.
+func (o *brokerOutage) stoppedLeaderIsCompared(command string) {
+	o.boot("4:3:2,4:3:2,4:3:2,4:3:2", 100)
+	o.crash(2, 3, 4)
+	o.keepOnly(4, 60, 80, 80, 100)
+	o.keepOnly(2, 100, 60, 0, 60)
+	o.keepOnly(3, 80, 100, 100, 80)
+	o.start(2, 4)
+	stop := printedFirstStep.FindStringSubmatch(o.plan(command, `1\. Stop broker 4 first`))
+	o.follow(stop[2])
+	paste(o.t, stop[2]).require(o.t, 0, "^Each partition has a leader")
+	o.finish(100, 100, 100, 100)
+}
+
+// longerLogHasOlderEpoch: broker 2 has the longest log of orders-1, but has missed its newest epoch. To give up the
+// stopped last leader for that log would elect broker 3, with 60 records.
+func (o *brokerOutage) longerLogHasOlderEpoch() {
+	o.boot("4:3:2,4:3:2", 100)
+	o.crash(2, 3, 4)
+	o.loseEnd(3, 1, 50)
+	o.loseEnd(4, 1, 50)
+	o.start(3, 4)
+	o.waitInSync(2)
+	o.produce(1, 30)
 	o.crash(3, 4)
-	stopServers(o.t, o.cluster.servers[1])
-	o.keepOnly(2, 100, 70, 50)
-	o.keepOnly(3, 80, 100, 90)
-	o.keepOnly(4, 0, 60, 100)
-	o.shell(3, "head -c 40 orders-1/*.log > torn && cat torn >> orders-1/00000000000000000000.log && rm torn")
-
-	page := readFile(o.t, "../docs/offline-partitions.md")
-	_, section, _ := strings.Cut(page, "\n## Keep every record\n")
-	blocks := regexp.MustCompile(`(?m)(^ {4,}\S.*\n)+`).FindAllString(section, 2)
-	for partition := range 3 {
-		ends := map[int][]int{}
-		for id := 2; id <= 4; id++ {
-			ends[id] = lastEpochAndOffset(o.runRecipe(blocks[0], partition, id, id))
-		}
-		best := slices.MaxFunc([]int{2, 3, 4}, func(a, b int) int { return slices.Compare(ends[a], ends[b]) })
-		for id := range ends {
-			if id != best {
-				o.runRecipe(blocks[1], partition, id, best)
-			}
-		}
-	}
-	o.cluster.start(o.t, ofKstorage, o.cluster.controllers...)
-	o.finish(100, 100, 100)
-	o.produce(1, 1)
-	if output, err := o.recipe(blocks[1], 1, 2, 3).CombinedOutput(); err == nil {
-		o.t.Errorf("a second run replaces the log of a running broker: %s", output)
-	}
-	o.requireRecords(100, 101, 100)
-	if kept := len(o.batchesIn(segmentOf(o.broker(2).dir()+"/orders-1.old", 1))); kept != 70 {
-		o.t.Errorf("the old directory has %d records", kept)
-	}
-}
-
-// recipe returns commands of the page for a broker. It replaces only the names, and scp by a local copy.
-func (o *brokerOutage) recipe(commands string, partition, id, best int) *exec.Cmd {
-	bin := o.t.TempDir()
-	if err := kafkajars.WriteScripts(bin, filepath.Dir(lab.kafka.jars), lab.logConfig); err != nil {
-		o.t.Fatal(err)
-	}
-	cmd := exec.Command("sh", "-c", strings.NewReplacer(
-		"scp", "cp",
-		"kafka1:/var/lib/kafka", o.broker(best).dir(),
-		"/var/lib/kafka", o.broker(id).dir(),
-		"data/", "d1/",
-		"orders-0", fmt.Sprint("orders-", partition),
-	).Replace(commands))
-	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
-	return cmd
-}
-
-func (o *brokerOutage) runRecipe(commands string, partition, id, best int) string {
-	cmd := o.recipe(commands, partition, id, best)
-	output, err := cmd.CombinedOutput()
-	if err != nil {
-		o.t.Fatalf("%v: %v: %s", cmd, err, output)
-	}
-	o.t.Logf("orders-%d on broker %d: %s", partition, id, cmp.Or(string(output), "no output"))
-	return string(output)
-}
-
-// lastEpochAndOffset reads a line of Kafka's dump tool. An empty log has none.
-func lastEpochAndOffset(line string) (numbers []int) {
-	for _, field := range []string{"partitionLeaderEpoch", "lastOffset"} {
-		if match := regexp.MustCompile(field + `: (\d+)`).FindStringSubmatch(line); match != nil {
-			number, _ := strconv.Atoi(match[1])
-			numbers = append(numbers, number)
-		}
-	}
-	return numbers
+	o.keepOnly(4, 60, 80)
+	o.keepOnly(3, 80, 60)
+	o.start(2, 4)
+	o.plan(o.throughBrokers(), `(?s)4: 80 in epoch [1-9], 3: down, 2: 100 in epoch 0.*1\. Stop broker 4 first`)
+	o.follow(o.throughBrokers())
+	o.finish(100, 80)
 }
