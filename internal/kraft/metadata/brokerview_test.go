@@ -62,3 +62,21 @@ func TestBrokerViewRefusesALogThatChangesBetweenThePasses(t *testing.T) {
 		t.Error("a view that lacks a replica has passed")
 	}
 }
+
+// The image stores a partition that comes before its turn, so the filter must not drop the record that replaces it.
+func TestBrokerViewOfPartitionsOutOfOrder(t *testing.T) {
+	topic := uuid.UUID{1}
+	log := batchesOf(
+		entryFor(&record.Topic{Name: "a", TopicID: topic}),
+		entryFor(&record.Partition{TopicID: topic, PartitionID: 1, Replicas: []int32{1}}),
+		entryFor(&record.Partition{TopicID: topic, PartitionID: 0, Replicas: []int32{2}}),
+		entryFor(&record.Partition{TopicID: topic, PartitionID: 1, Replicas: []int32{2}}),
+	)
+	view, _, err := LoadBrokerView(1, func(l LogSink) error { return l.Replay(log, math.MaxInt64) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, p := range view.Replicas() {
+		t.Errorf("broker 1 still has %s-%d", name, p.ID)
+	}
+}
