@@ -32,7 +32,9 @@ func measureBackup(l *lab) ([]*figure, error) {
 	if err := l.build("kfeatures"); err != nil {
 		return nil, err
 	}
-	m, err := l.newMillion(largeLayout.withPartitions(backupPartitions))
+	// The controller must write a snapshot, so -quick has the same size.
+	d := dataset{layout: largeLayout, topics: backupPartitions / topicSize, partitionsPerTopic: topicSize}
+	m, err := l.newMillion(d)
 	if err != nil {
 		return nil, err
 	}

@@ -53,7 +53,8 @@ func offlinePartition(d dataset) []record.Record {
 	topic := &record.Topic{Name: "offline", TopicID: idOf("offline")}
 	return []record.Record{lost.Record(dumpVersion), topic, &record.Partition{
 		Version: 2, TopicID: topic.TopicID, Leader: metadata.NoLeader, LeaderEpoch: 1, PartitionEpoch: 10,
-		Replicas: []int32{lostBroker, firstBroker}, Directories: []uuid.UUID{lost.LogDirs[0], d.directories(firstBroker)[0]},
+		Replicas:               []int32{lostBroker, firstBroker},
+		Directories:            []uuid.UUID{lost.LogDirs[0], d.directories(firstBroker)[0]},
 		EligibleLeaderReplicas: []int32{lostBroker}, LastKnownELR: []int32{lostBroker},
 	}}
 }

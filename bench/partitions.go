@@ -80,7 +80,7 @@ func create(
 	return ids, nil
 }
 
-// fill gives an empty cluster so many partitions.
+// fill creates so many partitions. A fleet can do that only once, because the names of the topics would repeat.
 func (f *fleet) fill(partitions, perTopic int) error {
 	var topics []kmsg.CreateTopicsRequestTopic
 	for t := range partitions / perTopic {

@@ -37,7 +37,8 @@ var millionRecords = dataset{layout: largeLayout, topics: 50_000, partitionsPerT
 
 // withPartitions returns a dataset with so many partitions, in topics of topicSize.
 func (l layout) withPartitions(count int) dataset {
-	return dataset{layout: l, topics: sized(count/topicSize, 100), partitionsPerTopic: topicSize, acls: sized(50_000, 100)}
+	topics := sized(count/topicSize, 100)
+	return dataset{layout: l, topics: topics, partitionsPerTopic: topicSize, acls: sized(50_000, 100)}
 }
 
 // requests returns the records of the cluster at metadata.version v. Each element has the records that one client
@@ -91,7 +92,8 @@ func (d dataset) topic(name string, placer *placer) []record.Record {
 	}
 	for id, replicas := range place(d.partitionsPerTopic) {
 		p := &record.Partition{
-			Version: 2, TopicID: topic.TopicID, PartitionID: int32(id), Leader: replicas[0], Replicas: replicas, ISR: replicas,
+			Version: 2, TopicID: topic.TopicID, PartitionID: int32(id),
+			Leader: replicas[0], Replicas: replicas, ISR: replicas,
 		}
 		for _, broker := range replicas {
 			p.Directories = append(p.Directories, placer.directory(broker))

@@ -28,12 +28,12 @@ var published = []section{
 	{"restart", 45, measureRestart, nil},
 	{"bootstrap", 60, measureBootstrap, nil},
 	{"tools", 75, together(measureTools, measureDescribe, measureDump), []string{"kfeatures"}},
-	{"fencing", 100, measureFencing, nil},
+	{"fencing", 180, measureFencing, nil},
 	{"topics", 165, measureTopics, nil},
-	{"sizing", 100, measureSizing, nil},
+	{"sizing", 240, measureSizing, nil},
 	{"million", 120, measureLargeRestart, nil},
 	{"commands", 90, together(measureAuto, measureJoin, measureElect), nil},
-	{"serving", 160, measureServing, nil},
+	{"serving", 200, measureServing, nil},
 	{"recover", 35, together(measureRecover, measureRunningRecover), nil},
 	{"servers", 60, measureServers, []string{"etcd", "etcdput"}},
 	{"commits", 35, measureCommits, []string{"commit", "etcdraft", "hashicorpraft"}},
@@ -46,7 +46,7 @@ var optional = []section{
 	{"secured", 300, measureSecured, nil},
 	{"backup", 60, measureBackup, nil},
 	{"logging", 28, measureLogging, nil},
-	{"scale", 60, measureScale, nil},
+	{"scale", 180, measureScale, nil},
 }
 
 // timeout ends a section that hangs. A slow machine can need three times the usual time, and the rest is a margin.
