@@ -15,16 +15,33 @@ func withoutReadings(list string) string {
 	return strings.TrimSuffix(declarations, ",")
 }
 
-// checkReadings compares an outcome with that of an operator who drops the readings.
+// checkReadings compares an outcome with that of an operator who drops the readings. A better log has all records of a
+// worse one, unless they have diverged. No leader has both then, and checkStep requires the warning to copy the loser.
 func (e *enumeration) checkReadings(o outage, with outcome) {
 	plain := e.follow(position{outage: o, saved: e.disowned(o), dropsReadings: true}, nil)
 	for i := range o.states.all() {
-		if plain.left[i]&^with.left[i] != 0 {
+		if plain.left[i].isBetterThan(with.left[i]) {
 			e.fault("the readings cost records", o, topics[i], e.adviceFor(o.withReadLogs()).text)
 		}
 	}
 	if plain.left != with.left {
 		e.gained++
+	}
+}
+
+// Brokers 0 and 1 stop, and each partition then waits for the other one's last leader. Without the readings, one of
+// them starts, and wins with a diverged log that was read to be worse.
+func TestReadingsEndMutualWait(t *testing.T) {
+	c := states{healthyState(true, "2", allBrokers), healthyState(true, "2", []int32{1, 2, 0})}
+	c = c.afterIn(0, event{kind: crash, broker: 0}).afterIn(1, event{kind: crash, broker: 1})
+	c = c.after(crash, 2, 0, 1).after(advance, 0, 0, 0, 1, 1, 1)
+	o := outage{states: c, lost: "1:orders:0"}
+	o.logs = [2]logs{{emptyLog, emptyLog, shortLog}, {divergedShort, divergedLong, wholeLog}}
+	e := newEnumeration(t)
+	for drops, want := range map[bool]perPartition{true: {shortLog, divergedShort}, false: {shortLog, wholeLog}} {
+		if got := e.follow(position{outage: o, dropsReadings: drops}, nil).left; got != want {
+			t.Errorf("readings dropped: %t, records left: %04b, not %04b", drops, got, want)
+		}
 	}
 }
 

@@ -24,7 +24,7 @@ import (
 //     No warning excuses that. In two cases, the step that prevents a likely loss can cause an unlikely one:
 //     it stops a starting broker whose empty replica of another partition could win (losesEligibility), or it turns off
 //     unclean elections that were allowed only after a replica outside the ELR had started (isElectionDue).
-//   - Each record that survives without the readings in the commands also survives with them. That has no exception.
+//   - No partition ends with a worse log than if the commands had no readings.
 
 var (
 	seed    = flag.Uint64("seed", 1, "the seed of the tests that draw outages")
