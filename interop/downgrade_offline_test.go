@@ -3,6 +3,7 @@
 package interop
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -26,6 +27,12 @@ func TestKafkaJoinsLeaderWithUnconvertedDirectory(t *testing.T) {
 	}
 	const downgrade = "kfeatures downgrade --release-version 4.4"
 	admin := controllerAdmin(leader)
+	eventually(t, "the leader's own registration", func() error {
+		if r := runThrough(t, admin, downgrade+" --dry-run"); r.exit != 0 {
+			return fmt.Errorf("%v", r)
+		}
+		return nil
+	})
 	runThrough(t, admin, downgrade).require(t, 0, "metadata.version was downgraded")
 	running.wait(t, "Cannot finish the downgrade")
 

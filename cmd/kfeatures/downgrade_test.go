@@ -179,3 +179,16 @@ func TestUnreadableDirectoryGetsAWarningDuringDowngrade(t *testing.T) {
 		v.requireLogged(finishedLine, 0)
 	})
 }
+
+func TestUnmountedDirectoryGetsAWarningDuringDowngrade(t *testing.T) {
+	withRealQuorum(t, 1, func(t *testing.T, q *realQuorum) {
+		v := q.voters[0]
+		v.restart(disk.OS)
+		must(t, disk.OS.Rename(v.path("data"), v.path("unmounted")))
+		must(t, disk.OS.MkdirAll(v.path("data"), 0o755))
+		v.restart(brokenDir{FS: disk.OS, path: v.path("data")})
+		v.requireLogged(repairAdvice, 0)
+		q.kfeatures(downgradeAndWait).require(t, 0)
+		v.requireLogged(repairAdvice, 1)
+	})
+}

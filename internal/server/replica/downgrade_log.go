@@ -34,7 +34,7 @@ func (l *downgradeLog) update(storage Storage, unfinished, awaited bool) {
 	if !l.underway {
 		return
 	}
-	l.warn(unreadable, "The downgrade skips an unreadable log directory, whose meta.properties may have version 2")
+	l.warn(unreadable, "The downgrade skips a log directory whose meta.properties cannot be read, and may have version 2")
 	if unfinished || len(version2) > 0 {
 		return
 	}

@@ -151,7 +151,7 @@ func (st *Storage) DowngradeProperties() error {
 }
 
 // UnconvertedDirs returns the offline directories that were last known to have version 2, and those whose
-// meta.properties could not be read. DowngradeProperties skips them until the node restarts.
+// meta.properties is unreadable or missing. DowngradeProperties skips them until the node restarts.
 func (st *Storage) UnconvertedDirs() (version2, unreadable []string) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -160,7 +160,7 @@ func (st *Storage) UnconvertedDirs() (version2, unreadable []string) {
 			continue
 		}
 		switch {
-		case d.State == metaprops.Failed:
+		case d.State != metaprops.Formatted: // an empty one may be the mount point of a missing disk
 			unreadable = append(unreadable, d.Path)
 		case d.Properties.Version == metaprops.V2:
 			version2 = append(version2, d.Path)
