@@ -30,6 +30,8 @@ jobs:
             run: go test -timeout 3h ./internal/kraft/controller -run '^TestPairsOfFailures$' -pair-stride=1
           - name: bootstrap with kills
             run: go test -tags "$TAGS" -timeout 1h ./cmd/kstorage -run '^TestAutoSurvivesKills$' -auto-rounds=200
+          - name: upgrades of new quorums
+            run: go test -timeout 1h ./cmd/kfeatures -run '^TestUpgradeOfNewQuorum$' -new-quorums=100
           - name: fuzz
             run: make fuzz FUZZTIME=2m
           - name: processes with the race detector

@@ -50,8 +50,8 @@ says which levels were raised anyway: Kafka 3.9 accepts or refuses each feature 
 change kraft.version, or features that you have disabled. It enables eligible leader replicas only if it can
 see that this lowers min.insync.replicas on no broker.
 
-With --latest, the exit code is also 0 if there is nothing to raise, or if a node with an older release blocks
-the upgrade.
+With --latest, the exit code is also 0 if there is nothing to raise, or if a node blocks the upgrade. It
+waits for a voter only with --wait or --timeout.
 
 The upgrade to %s commits the cluster id to the metadata log, as a ClusterIdRecord. New nodes then learn
 the id, and need no format.

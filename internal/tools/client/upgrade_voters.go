@@ -120,3 +120,11 @@ func (w *voterWait) oldVoters(ctx context.Context, c *Cluster) error {
 	}
 	return problem.Join(v.OldVoters())
 }
+
+// awaitRegistrations validates the present metadata.version until the leader has each voter's registration, and reports
+// whether it has. It prints nothing, because its command succeeds either way.
+func awaitRegistrations(ctx context.Context, c *Cluster, v *health.View) bool {
+	quiet := *c // shares the connections
+	quiet.options.OnWait = func(string) {}
+	return quiet.Features().WaitRegistered(ctx, []features.Level{v.Level(features.MetadataVersionName)}) == nil
+}

@@ -8,7 +8,26 @@ import (
 
 // PlanLatest returns the plan that upgrade --latest carries out, and the view that it rests on. Unlike PreviewUpgrade,
 // it fails if the addresses belong to several clusters, or if the cluster does not validate the levels.
-func PlanLatest(ctx context.Context, c *Cluster) (*health.Plan, *health.View, error) {
+//
+// With wait or a timeout, it makes a blocked plan again once all voters have registered. A blocked plan is no failure,
+// so the first one stands if that wait fails.
+func PlanLatest(ctx context.Context, c *Cluster, wait bool) (*health.Plan, *health.View, error) {
+	plan, v, err := planLatest(ctx, c)
+	if err != nil {
+		return nil, nil, err
+	}
+	isBlocked := plan.Levels == nil && len(plan.Blockers) > 0
+	mayWait := wait || c.options.FullTimeout
+	if !isBlocked || !mayWait || !awaitRegistrations(ctx, c, v) {
+		return plan, v, nil
+	}
+	if newPlan, newView, err := planLatest(ctx, c); err == nil {
+		return newPlan, newView, nil
+	}
+	return plan, v, nil
+}
+
+func planLatest(ctx context.Context, c *Cluster) (*health.Plan, *health.View, error) {
 	v, _, err := UpgradeSurvey("find the newest release").Run(ctx, c)
 	if err != nil {
 		return nil, nil, err
