@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -30,8 +31,9 @@ func ParseVoter(in Input, env func(string) (string, bool)) (*Config, error) {
 		}
 		l := newLoader(in, env)
 		for _, p := range whole.properties {
-			if slices.Contains(voterSettings, p.Key) {
+			if slices.Contains(voterSettings, cmp.Or(intendedSetting(p.Key), p.Key)) {
 				l.add(p)
+				l.warnOfTypo(p.Key)
 			}
 		}
 		return l.finishVoter()
@@ -51,6 +53,7 @@ func (l *loader) finishVoter() (*Config, error) {
 	if l.problems != nil {
 		return nil, errors.Join(inOrder(l.problems)...)
 	}
+	l.Warnings = inOrder(l.warnings)
 	return l.Config, nil
 }
 

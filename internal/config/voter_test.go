@@ -21,6 +21,7 @@ controller.listener.names=CONTROLLER
 		{"other settings are invalid", "controller.quorum.bootstrap.servers=?\nmin.insync.replicas=x", parsed},
 		{"name in lower case", "controller.listener.names=controller", parsed},
 		{"address of a static voter", "advertised.listeners=\ncontroller.quorum.voters=2@v:1", "node 2 in [/m] at v:1"},
+		{"misspelt key", "advertised.listners=C://c:1", parsed + " [F line 7: advertised.listners: Kafka has no such"},
 		{"invalid id", "node.id=two", "node.id: "},
 		{"invalid listener", "advertised.listeners=c2", "advertised.listeners: "},
 		{"unreachable host", "advertised.listeners=CONTROLLER://0.0.0.0:1", "advertised.listeners cannot use"},
@@ -31,7 +32,7 @@ controller.listener.names=CONTROLLER
 		got := fmt.Sprint(err)
 		if err == nil {
 			endpoint := conf.AdvertisedControllerListeners[0]
-			got = fmt.Sprintf("node %d in %v at %s:%d", conf.NodeID, conf.LogDirs, endpoint.Host, endpoint.Port)
+			got = fmt.Sprintf("node %d in %v at %s:%d %v", conf.NodeID, conf.LogDirs, endpoint.Host, endpoint.Port, conf.Warnings)
 		}
 		if !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)

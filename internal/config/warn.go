@@ -36,9 +36,7 @@ func (l *loader) warn() {
 		l.warnOfNesting()
 	}
 	for _, p := range l.properties {
-		if name := intendedSetting(p.Key); name != "" {
-			l.warning(p.Key, "Kafka has no such setting; did you mean "+name+"?")
-		}
+		l.warnOfTypo(p.Key)
 		if duplicates := l.values[p.Key].duplicates; duplicates != nil {
 			l.warning(p.Key, fmt.Sprintf("%q is listed more than once", duplicates))
 		}
@@ -47,6 +45,12 @@ func (l *loader) warn() {
 	if l.usable(heartbeat, session) && l.number(heartbeat)*2 > l.number(session) {
 		l.warning(l.firstSet(heartbeat, session), fmt.Sprintf(
 			"%s is more than half of %s: one late heartbeat fences the broker", l.describe(heartbeat), l.describe(session)))
+	}
+}
+
+func (l *loader) warnOfTypo(key string) {
+	if name := intendedSetting(key); name != "" {
+		l.warning(key, "Kafka has no such setting; did you mean "+name+"?")
 	}
 }
 
