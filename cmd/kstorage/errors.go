@@ -44,6 +44,7 @@ func (s *session) explainOne(err error) error {
 		p.Where = s.given(a.options...)
 		p.Fix = join("\n", e.Hint, a.fix)
 	case *format.AlreadyFormattedError:
+		p.Err = e
 		p.Verbatim = true
 		if len(e.Unformatted) > 0 {
 			p.Fix = "pass --ignore-formatted to format " + strings.Join(e.Unformatted, ", ")

@@ -1,6 +1,7 @@
 package autoformat
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"slices"
@@ -19,29 +20,39 @@ import (
 // Such a directory may be the mount point of a missing disk. After a chown, plain format would accept it, and the
 // broker would lead its partitions with empty logs. So the way out ends with --auto, which checks for lost replicas.
 func ExplainUnusable(o Options, err error) error {
-	if _, found := errors.AsType[*format.DirError](err); !found {
-		return err
-	}
-	dirs := logdir.Load(o.Config.LogDirs, o.Config.MetadataLogDir, disk.OS)
-	mounts := readMountTable(o.Root)
 	return problem.Explain(err, func(err error) error {
-		failed, found := errors.AsType[*format.DirError](err)
-		if !found || !isEmptyAndUnusable(dirs, failed) {
-			return err
+		if failed, found := errors.AsType[*format.DirError](err); found {
+			return cmp.Or(o.explainUnusable(failed), err)
 		}
-		if p := mounts.findUnmounted(failed.Dir, realPath(failed.Dir)); p != nil {
-			p.Fix += "\nif the disk has failed, see docs/replace-a-disk.md"
-			return p
+		errs := []error{err}
+		// Kafka's sentence advises --ignore-formatted, and must stay as it is.
+		if already, found := errors.AsType[*format.AlreadyFormattedError](err); found {
+			for _, failed := range already.Unusable {
+				errs = append(errs, o.explainUnusable(failed))
+			}
 		}
-		if len(dirs.In(metaprops.Formatted)) == 0 {
-			return err
-		}
-		return &problem.Problem{
-			What:  failed.Error(),
-			Where: failed.Dir + " has no meta.properties, without which Kafka does not start",
-			Fix:   o.fixUnusable(failed),
-		}
+		return errors.Join(errs...)
 	})
+}
+
+// explainUnusable returns nil if nothing suggests a missing disk.
+func (o Options) explainUnusable(failed *format.DirError) error {
+	dirs := logdir.Load(o.Config.LogDirs, o.Config.MetadataLogDir, disk.OS)
+	if !isEmptyAndUnusable(dirs, failed) {
+		return nil
+	}
+	if p := readMountTable(o.Root).findUnmounted(failed.Dir, realPath(failed.Dir)); p != nil {
+		p.Fix += "\nif the disk has failed, see docs/replace-a-disk.md"
+		return p
+	}
+	if len(dirs.In(metaprops.Formatted)) == 0 {
+		return nil
+	}
+	return &problem.Problem{
+		What:  failed.Error(),
+		Where: failed.Dir + " has no meta.properties, without which Kafka does not start",
+		Fix:   o.fixUnusable(failed),
+	}
 }
 
 // isEmptyAndUnusable leaves out a directory that is only in use, and a run that has formatted a part of the node.
