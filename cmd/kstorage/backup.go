@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os/signal"
 	"strconv"
 	"syscall"
@@ -15,6 +14,7 @@ import (
 	"kstorage/internal/cli"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/backup"
+	"kstorage/internal/tools/client"
 )
 
 // standardStream, as the name of a backup, is stdin or stdout.
@@ -129,7 +129,7 @@ func (s *session) takeBackup(ctx context.Context, o *backupOptions) (*backup.Bac
 	defer cluster.Close()
 	defer s.Progress("")
 	b, err := cluster.Log().Backup(ctx, func(part string, done, total int64) {
-		s.Progress(fmt.Sprintf("Fetching the %s: %d%%", part, 100*done/total))
+		s.Progress(client.ProgressText(part, done, total))
 	})
 	if err != nil {
 		return nil, err

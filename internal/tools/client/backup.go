@@ -82,7 +82,7 @@ func (l Log) catchUp(
 		return c.connections.to(leader.Address).SendRaft(ctx, r)
 	}
 	source := remote.LogSource{Name: leader.String(), Epoch: raft.Epoch(q.LeaderEpoch), Send: sendRaft}
-	var position readPosition
+	position := readPosition{at: time.Now()}
 	source.Progress = func(part string, done, total int64) {
 		position = readPosition{part: part, done: done, total: total, at: time.Now()}
 		if progress != nil {
@@ -102,7 +102,8 @@ func (l Log) catchUp(
 			Err: err,
 		}
 	}
-	if position.done > 0 && c.Remaining() <= 0 {
+	wasReading := position.done > 0 || time.Since(position.at) > c.options.Settings.Timeout/2
+	if wasReading && c.Remaining() <= 0 {
 		return leader, position.interrupted(leader)
 	}
 	return leader, c.options.explain(leader, idempotentRequest, err)

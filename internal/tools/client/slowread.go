@@ -41,6 +41,10 @@ func mebibytes(bytes int64) float64 { return float64(bytes) / (1 << 20) }
 
 // interrupted returns the error of a read from a leader that the timeout has ended at this position.
 func (p readPosition) interrupted(leader Node) slowReadError {
+	if p.done == 0 {
+		const text = "the first part of the metadata has not arrived from %v within %v"
+		return slowReadError{text: fmt.Sprintf(text, leader, time.Since(p.at).Round(100*time.Millisecond)), silent: true}
+	}
 	amount := fmt.Sprintf("the metadata log up to offset %d of %d", p.done, p.total)
 	if p.part == remote.SnapshotPart {
 		amount = fmt.Sprintf("%.1f of %.1f MiB of the metadata snapshot", mebibytes(p.done), mebibytes(p.total))

@@ -107,7 +107,10 @@ func (s *surveyor) attempt(ctx context.Context) error {
 	s.reachedLeader = true
 	err = s.survey(ctx, first)
 	if slow := s.checkReadTime(); slow != nil {
-		return slow
+		err = slow
+	}
+	if s.last != nil && errors.As(err, new(slowReadError)) { // the last view says better why the wait has failed
+		return pendingf("%v: %w", err, context.DeadlineExceeded)
 	}
 	if err != nil {
 		return err

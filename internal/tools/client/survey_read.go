@@ -12,6 +12,11 @@ import (
 // progressAfter is the time after which a read of the metadata shows its progress.
 const progressAfter = time.Second
 
+// ProgressText formats a report of a remote.Progress for a terminal.
+func ProgressText(part string, done, total int64) string {
+	return fmt.Sprintf("Fetching the %s: %d%%", part, 100*done/total)
+}
+
 // readMetadata continues the client's reader up to the high watermark of q. It returns the node from which it has read.
 func (c *Cluster) readMetadata(ctx context.Context, q *health.Quorum) (Node, error) {
 	if c.reader.ClusterID != q.ClusterID { // also if the addresses are of several clusters
@@ -21,7 +26,7 @@ func (c *Cluster) readMetadata(ctx context.Context, q *health.Quorum) (Node, err
 	isShown := false
 	leader, err := c.Log().catchUp(ctx, &c.reader, q, func(part string, done, total int64) {
 		if c.options.OnProgress != nil && time.Since(start) >= progressAfter {
-			c.options.OnProgress(fmt.Sprintf("Fetching the %s: %d%%", part, 100*done/total))
+			c.options.OnProgress(ProgressText(part, done, total))
 			isShown = true
 		}
 	})

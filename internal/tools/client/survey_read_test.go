@@ -16,6 +16,8 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/tools/election"
+	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
 )
 
 // pacedClient returns a client whose leader sends one of its six batches for each Fetch, unless before fails.
@@ -95,4 +97,48 @@ func TestTimeoutSaysHowMuchWasRead(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTimeoutBeforeTheFirstRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := pacedClient(newModel(t), func(int64) error { return errSilent })
+		c.options.Settings.Timeout = 3 * time.Second
+		_, err := c.Elections().Survey(t.Context(), election.Lost{})
+		const want = "the first part of the metadata has not arrived from node 1 at c1:1 within 3s"
+		if p, isProblem := errors.AsType[*problem.Problem](err); !isProblem || p.Where != want {
+			t.Errorf("%#v", err)
+		}
+	})
+}
+
+func TestTimeoutInASnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		position := readPosition{part: remote.SnapshotPart, done: 3 << 19, total: 100 << 20, at: time.Now()}
+		const want = "the client has read 1.5 of 100.0 MiB of the metadata snapshot from node 1 at c1:1"
+		if got := position.interrupted(Node{ID: 1, Address: "c1:1"}); got.text != want {
+			t.Error(got)
+		}
+	})
+}
+
+func TestTimeoutInALaterReadKeepsTheReasonOfTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		c := pacedClient(m, func(offset int64) error {
+			if offset >= 6 {
+				return errSilent
+			}
+			return nil
+		})
+		c.options.Settings.Timeout = 20 * time.Second
+		c.deadline = time.Now().Add(c.options.Settings.Timeout)
+		pending := func(*health.View) string {
+			m.topicMinISR = "2" // appends a record
+			return "a voter lags"
+		}
+		_, _, err := Survey{Registrations: true, Pending: pending}.Run(t.Context(), c)
+		if p, isProblem := errors.AsType[*problem.Problem](err); !isProblem || p.Where != "last error: a voter lags" {
+			t.Errorf("%#v", err)
+		}
+	})
 }

@@ -30,6 +30,7 @@ type LogReader struct {
 	Tolerant  bool // skip the records that this release cannot read; the result is then Outline, not Backup
 
 	builder metadata.LogSink // a *backup.Builder or a *metadata.TolerantLoader; nil: the next read starts at offset 0
+	epoch   raft.Epoch       // of the last source
 }
 
 func (l *LogReader) newBuilder() metadata.LogSink {
@@ -66,9 +67,10 @@ func (l *LogReader) Outline() metadata.Outline { return l.builder.(*metadata.Tol
 // CatchUp fetches up to the offset end. For raft.Unknown, that is the high watermark that the leader reports first.
 // Errors are those of the source, *Refusal, StallError and UnreadableError.
 func (l *LogReader) CatchUp(ctx context.Context, source LogSource, end raft.Offset) error {
-	if l.builder == nil {
+	if l.builder == nil || l.isOfOtherLog(source, end) {
 		l.builder = l.newBuilder()
 	}
+	l.epoch = source.Epoch
 	behind := func() bool { return end == raft.Unknown || l.builder.End().EndOffset < end }
 	for behind() {
 		from := l.builder.End()
@@ -104,6 +106,12 @@ func (l *LogReader) CatchUp(ctx context.Context, source LogSource, end raft.Offs
 		}
 	}
 	return nil
+}
+
+// isOfOtherLog reports whether a new leader lacks what has been read, as after a recovery. A leader commits a record of
+// its own first, so the same log would have grown. For a longer log, the next Fetch finds the divergence.
+func (l *LogReader) isOfOtherLog(source LogSource, end raft.Offset) bool {
+	return source.Epoch != l.epoch && end != raft.Unknown && end <= l.builder.End().EndOffset
 }
 
 func (l *LogReader) loadSnapshot(ctx context.Context, source LogSource, id raft.SnapshotID) error {
