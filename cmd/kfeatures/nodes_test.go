@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/config"
@@ -68,12 +69,12 @@ func (q *realQuorum) kfeatures(command string) outcome {
 		"--bootstrap-controller "+strings.Join(addresses, ",")+" "+command)
 }
 
-// format formats all voters at the levels of Kafka 4.4.
-func (q *realQuorum) format() {
+// format formats all voters at the levels of a release.
+func (q *realQuorum) format(release features.MetadataVersion) {
 	for _, v := range q.voters {
 		plan, err := format.New(format.Options{
 			NodeID: int32(v.id), Controller: true, StaticVoters: true, ClusterID: new(cluster.ID),
-			LogDirs: []string{v.path("metadata"), v.path("data")},
+			LogDirs: []string{v.path("metadata"), v.path("data")}, Release: release,
 		})
 		must(q.t, err)
 		must(q.t, plan.Apply())

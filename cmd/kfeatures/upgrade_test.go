@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/features"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/testing/nodetest"
 )
@@ -22,7 +23,7 @@ func TestDryRunLeavesQuorumStatic(t *testing.T) {
 	isStatic := regexp.MustCompile(`kraft\.version .* FinalizedVersionLevel: 0 `)
 	for _, command := range []string{commitID, "upgrade --feature kraft.version=1"} {
 		withRealQuorum(t, 3, func(t *testing.T, q *realQuorum) {
-			q.format()
+			q.format(features.Baseline)
 			for _, v := range q.voters {
 				v.start(disk.OS)
 			}
@@ -52,7 +53,7 @@ func TestUpgradeWithLateVoter(t *testing.T) {
 	}
 	for _, tt := range tests {
 		withRealQuorum(t, 3, func(t *testing.T, q *realQuorum) {
-			q.format()
+			q.format(features.Baseline)
 			q.voters[0].start(disk.OS)
 			q.voters[1].start(disk.OS)
 			q.kfeatures("describe").require(t, 0)
@@ -66,6 +67,29 @@ func TestUpgradeWithLateVoter(t *testing.T) {
 			warns := strings.Contains(got.stderr, "Kafka cannot join")
 			if got.took > tt.limit || warns != (tt.exit == 0) {
 				t.Errorf("%+v: %+v", tt, got)
+			}
+		})
+	}
+}
+
+func TestLatestWithLateVoter(t *testing.T) {
+	for options, want := range map[string]string{
+		"":               "The upgrade is blocked",
+		" --timeout 15s": "The upgrade is blocked",
+		" --timeout 30s": "metadata.version was upgraded",
+		" --wait":        "metadata.version was upgraded",
+	} {
+		withRealQuorum(t, 3, func(t *testing.T, q *realQuorum) {
+			q.format(features.OldestRelease().DefaultVersion(false))
+			q.voters[0].start(disk.OS)
+			q.voters[1].start(disk.OS)
+			q.kfeatures("describe").require(t, 0)
+			late := time.AfterFunc(20*time.Second, func() { q.voters[2].start(disk.OS) })
+			defer late.Stop()
+			got := q.kfeatures("upgrade --latest" + options)
+			got.require(t, 0, want)
+			if strings.Contains(got.stderr, "waiting") {
+				t.Errorf("%q: %+v", options, got)
 			}
 		})
 	}
@@ -141,7 +165,7 @@ func TestUnknownOutcomeWarnsThatKafkaCannotJoin(t *testing.T) {
 
 func TestUpgradeOfClusterThatHasItsID(t *testing.T) {
 	withRealQuorum(t, 1, func(t *testing.T, q *realQuorum) {
-		q.format()
+		q.format(features.Baseline)
 		q.voters[0].start(disk.OS)
 		q.kfeatures(commitID).require(t, 0, "; to let Kafka 4.4 or newer join, run ")
 		if got := q.kfeatures(commitID); got.exit != 0 || got.stderr != "" {
