@@ -136,8 +136,7 @@ func (o *brokerOutage) recipe(block recipeBlock, partition int, dir, best string
 	cmd := exec.Command("sh", "-c", strings.NewReplacer(
 		"scp", "cp",
 		"kafka1:/var/lib/kafka/data", best,
-		"/var/lib/kafka", filepath.Dir(dir),
-		"data/", filepath.Base(dir)+"/",
+		"/var/lib/kafka/data", dir,
 		"orders-0", fmt.Sprint("orders-", partition),
 	).Replace(commands))
 	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
