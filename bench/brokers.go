@@ -21,6 +21,9 @@ import (
 // heartbeatGap is the time between two heartbeats of a whole fleet. It is short enough to find each stall.
 const heartbeatGap = 3 * time.Millisecond
 
+// longSessions keeps a controller from fencing a broker whose heartbeats are late.
+const longSessions = "broker.session.timeout.ms=3600000"
+
 // lightBroker is a broker as a controller sees it: it registers and sends heartbeats. It serves no clients.
 type lightBroker struct {
 	id         int32

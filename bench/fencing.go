@@ -12,10 +12,10 @@ import (
 	"kstorage/internal/testing/cluster"
 )
 
-// Each broker has a fifth of the partitions.
-const fencingPartitions = 500_000
+// Each broker has a third of the partitions.
+const fencingPartitions = 300_000
 
-var fencingLayout = layout{brokers: 15, disks: 8}
+var fencingLayout = layout{brokers: 9, disks: 8}
 
 // measureFencing fences the brokers of a rack, one after the other.
 func measureFencing(l *lab) ([]*figure, error) {

@@ -143,7 +143,7 @@ func (l *lab) newMillion(d dataset) (*million, error) {
 	}
 	m := &million{lab: l, node: nodes[0], dataset: d}
 	// No broker sends heartbeats. The controller must not fence them all, after nine seconds, while it is measured.
-	if err := errors.Join(m.node.Configure("broker.session.timeout.ms=3600000"), m.begin()); err != nil {
+	if err := errors.Join(m.node.Configure(longSessions), m.begin()); err != nil {
 		m.remove()
 		return nil, err
 	}

@@ -33,6 +33,11 @@ func (l *lab) measureOldFleet(s system, brokers layout, measure func(*fleet) err
 	if err != nil {
 		return err
 	}
+	for _, n := range nodes { // a fencing can take Kafka so long that the sessions of other brokers would expire
+		if err := n.Configure(longSessions); err != nil {
+			return err
+		}
+	}
 	return runFleet(s, nodes, brokers, measure)
 }
 
