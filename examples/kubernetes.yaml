@@ -134,6 +134,7 @@ spec:
             # for a topic that it creates.
             - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
             - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
+          # A broker that joins a large cluster needs more. Without a limit, it can use the pod's 2 GiB.
           resources: {requests: {cpu: 100m, memory: 128Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: data, mountPath: /var/lib/kafka}, {name: config, mountPath: /config}]
