@@ -32,7 +32,8 @@ controller.listener.names=CONTROLLER
 		got := fmt.Sprint(err)
 		if err == nil {
 			endpoint := conf.AdvertisedControllerListeners[0]
-			got = fmt.Sprintf("node %d in %v at %s:%d %v", conf.NodeID, conf.LogDirs, endpoint.Host, endpoint.Port, conf.Warnings)
+			got = fmt.Sprintf("node %d in %v at %s:%d %v",
+				conf.NodeID, conf.LogDirs, endpoint.Host, endpoint.Port, conf.Warnings)
 		}
 		if !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
