@@ -222,11 +222,12 @@ func (p *parser) leftOver(own []option, hasBare bool) *problem.Problem {
 	return e
 }
 
-// mayBePartOfSecret reports whether a word may be the rest of a password that the shell has split. An error about a
-// file by that name would print it.
+// mayBePartOfSecret reports whether a word may be a credential without its option, or the rest of a password that the
+// shell has split. An error about a file by that name would print it.
 func (p *parser) mayBePartOfSecret(word string) bool {
 	takesSecret := p.out.Typed(AddScram) || p.out.Typed(Override)
-	if !p.secret || !takesSecret {
+	mayBeCredential := takesSecret || strings.ContainsAny(word, "=[]")
+	if !p.secret || !mayBeCredential {
 		return false
 	}
 	_, err := os.Stat(word)

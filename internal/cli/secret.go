@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// credential matches only what must be a SCRAM credential. The name of a topic can begin like one.
-var credential = regexp.MustCompile(`(?i)^\s*scram-sha-.*[=[]|password=`)
+// credential matches only what must be a SCRAM credential. The name of a topic can begin like one. Short options can
+// take its first letters, as in -scram-sha-256=.
+var credential = regexp.MustCompile(`(?i)^\s*scram-sha-.*[=[]|sha-(256|512)=|password=`)
 
 // mayHoldSecret reports whether a word looks like a SCRAM credential or a part of one.
 func mayHoldSecret(word string) bool {
