@@ -49,7 +49,7 @@ func (osFS) LockDir(name string) (release func(), err error) {
 	switch err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err {
 	case nil, syscall.ENOTSUP, syscall.ENOSYS, syscall.EINVAL, syscall.EBADF, syscall.ENOLCK:
 		// Network file systems emulate flock with fcntl, which does not work on directories.
-		return func() { f.Close() }, nil
+		return func() { unlockDir(f) }, nil
 	case syscall.EWOULDBLOCK:
 		f.Close()
 		return nil, &fs.PathError{Op: "lock", Path: name, Err: ErrLocked}
@@ -57,4 +57,11 @@ func (osFS) LockDir(name string) (release func(), err error) {
 		f.Close()
 		return nil, &fs.PathError{Op: "lock", Path: name, Err: err}
 	}
+}
+
+// unlockDir releases the lock at once. Close alone would not: if another goroutine is starting a program, the child has
+// a copy of the descriptor, and with it the lock, until its exec. A child does not inherit the locks of fcntl.
+func unlockDir(f *os.File) {
+	syscall.Flock(int(f.Fd()), syscall.LOCK_UN) // fails where the file system has no such lock
+	f.Close()
 }
