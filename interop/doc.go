@@ -26,6 +26,27 @@
 // itself. No test sleeps: it waits for a line in a server's log, or polls until the response is right, always with a
 // timeout. A test that fails prints the end of its servers' logs.
 //
+// # The harness
+//
+// All scenarios build on these files:
+//
+//	kafka_test.go           TestMain, which fetches the jars and builds the programs
+//	node_test.go            writes a node's server.properties, and formats the node
+//	host_test.go            runs Kafka's tools and ours
+//	process_test.go         starts, awaits and stops a process
+//	start_host_test.go      runs nodes with Kafka or with kstorage, and waits for their quorum
+//
+// Each other file without a test serves a few scenarios. Most share a prefix with them, as outage_cluster_test.go does
+// with outage_test.go. The others run a third party's server (kdc, samba, keycloak), stand in for one (sidecar,
+// simulated_broker), disturb a cluster (churn, leader_changes), or compare the tools (trial, deliberate, dump).
+//
+// # A new scenario
+//
+// Add a file that is named after the scenario, and has the build tag interop. Begin as envelope_test.go does: its first
+// lines format and start a kstorage controller and a Kafka broker.
+//
+// # Other packages
+//
 // Package kafkacontroller, in a subdirectory, compares the decisions of active controllers. Package examples runs the
 // deployment examples. Package drill follows our advice after accidents. Command record writes testdata again.
 package interop

@@ -19,6 +19,13 @@ type advice struct {
 
 var passClusterID = "pass --cluster-id with the id of the cluster; for a new cluster, " + logdir.NewIDHint
 
+// rules has the advice for each refusal. Three later steps can replace an error of format, or its advice:
+//
+//  1. checkIDOfBrokers, if a controller that migrates from ZooKeeper has no cluster id.
+//  2. explainZooKeeper, if a broker still belongs to ZooKeeper.
+//  3. autoformat.ExplainUnusable, if an unusable directory may be the mount point of a missing disk.
+//
+// Add no fourth, because each step makes it harder to see what a refusal prints. Give a new case a rule or a hint.
 var rules = map[format.Rule]advice{
 	format.StaticQuorum: {
 		verbatim: true,

@@ -14,7 +14,7 @@ import (
 	"kstorage/internal/storage/raftlog"
 )
 
-// Outline is what a starting Kafka node would load from its log, as far as this release can read it.
+// Outline is the metadata that a starting Kafka node would load from its disk, as far as this release can read it.
 type Outline struct {
 	metadata.Outline
 	EndOffset int64

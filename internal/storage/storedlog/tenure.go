@@ -18,7 +18,8 @@ type TopicPartition struct {
 	ID    int32
 }
 
-// Tenure is what a log shows of the time since a broker got a replica.
+// Tenure is what the metadata log shows of the time since a broker got a replica. If the replica is missing from the
+// broker's disks, its tenure helps to decide whether the broker has lost it, or has not created it yet.
 type Tenure struct {
 	Began time.Time // when the broker got the replica; zero: before the first segment
 

@@ -17,8 +17,9 @@ import (
 
 const mechanismKey = "sasl.mechanism.controller.protocol"
 
-// meeting is how an initial voter reaches the others if the controllers use a SASL mechanism, such as GSSAPI, that
-// only Kafka can serve. It is the zero value for all other nodes.
+// meeting says how the initial voters authenticate each other while they agree on a new cluster. Kafka does not run yet
+// then, so they need an alternative to a SASL mechanism that only Kafka can serve, such as GSSAPI. It is the zero value
+// for a node that needs no alternative.
 type meeting struct {
 	unserved    string           // that mechanism
 	alternative *security.Client // for another enabled one; nil: there is none

@@ -41,7 +41,7 @@ func (n *node) fixNoLeader() string {
 	return "start the other controllers; if a majority has lost its disks, see docs/disaster-recovery.md"
 }
 
-// survey sums up the latest reports of all peers.
+// survey sums up what the controllers have last reported about themselves, so that a waiting node can say why it waits.
 type survey struct {
 	states    []string        // a sentence about each peer
 	fixes     []string        // for the requests that have failed

@@ -16,8 +16,8 @@ import (
 // lateContactTime is how long a controller may take to respond if the wait for a leader has used up the timeout.
 const lateContactTime = time.Second
 
-// census asks each controller about itself. Each address is asked as soon as it is known, so that a silent one holds
-// up no other.
+// census gathers a health.Census: while no leader responds, it asks each controller about itself. It asks each address
+// as soon as it knows it, so that a silent one holds up no other.
 type census struct {
 	cluster  *Cluster
 	limit    time.Duration // for one address

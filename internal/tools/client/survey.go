@@ -12,8 +12,8 @@ import (
 	"kstorage/internal/tools/remote"
 )
 
-// Survey selects what a view of the cluster has. Every view has the quorum, the nodes that fetch from its leader, the
-// feature levels, and the cluster of each bootstrap address.
+// Survey selects what a command asks the nodes of a cluster. Their responses make a health.View. Every view has the
+// quorum, the nodes that fetch from its leader, the feature levels, and the cluster of each bootstrap address.
 type Survey struct {
 	Doing string // completes "cannot ..." in errors
 

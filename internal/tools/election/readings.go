@@ -11,7 +11,8 @@ import (
 // A step that stops a broker for one partition also hides its logs of the others. Kafka may elect that broker as soon
 // as it starts again, so the step's command carries what was read of these logs, and a later run compares them.
 
-// reading is the end of a log before its broker stopped.
+// reading is the end of a replica's log, as elect has read it before the broker stopped. The printed command carries it
+// to the next run, which cannot ask that broker.
 type reading struct {
 	endOffset int64
 	lastEpoch int32 // NoEpoch only if the log had no records

@@ -9,8 +9,8 @@ import (
 	"kstorage/internal/base/shell"
 )
 
-// Census is what a client has seen of the controllers while no leader responds. It has no voter set, because only a
-// leader reports that.
+// Census is what each controller reports about itself while no leader responds. It shows why the quorum is down. It has
+// no voter set, because only a leader reports that.
 type Census struct {
 	// Contacts has each bootstrap address, and the address of each registered controller.
 	Contacts []Contact

@@ -32,7 +32,8 @@ import (
 	"kstorage/internal/tools/election"
 )
 
-// View is what a client has seen of a cluster with a leader.
+// View is what a command has seen of a cluster with a leader: its quorum, nodes and feature levels. Package client
+// gathers it, and this package judges it. Without a leader, the command has only a Census.
 type View struct {
 	Watch     *Watch
 	Addresses []Address        // what each bootstrap address reports, if there are several

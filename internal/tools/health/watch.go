@@ -21,8 +21,8 @@ const WatchTime = 3 * time.Second
 // Fetch again when it responds, even if the node was killed meanwhile.
 const provingFetches = 2
 
-// Watch decides which nodes are up, from a series of descriptions, which are the DescribeQuorum responses of one
-// leader. It uses only that leader's clock.
+// Watch compares successive DescribeQuorum responses of one leader, called descriptions, to decide which nodes are up.
+// A node is up if the time of its last fetch advances. A Watch uses only that leader's clock.
 type Watch struct {
 	First, Last *Quorum // never nil; both are from the same leader and epoch
 
@@ -32,7 +32,7 @@ type Watch struct {
 	lastFetch map[raft.ReplicaKey]int64 // the latest time of a fetch in any description
 }
 
-// NewWatch begins a series.
+// NewWatch returns a Watch with the first DescribeQuorum response of a leader. The caller passes the later ones to Add.
 func NewWatch(first *Quorum) *Watch {
 	w := &Watch{First: first, fetches: map[raft.ReplicaKey]int{}, lastFetch: map[raft.ReplicaKey]int64{}}
 	w.setLast(first)

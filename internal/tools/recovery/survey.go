@@ -8,7 +8,7 @@ import (
 	"kstorage/internal/storage/storedlog"
 )
 
-// Survey is the comparison of copies of the metadata log.
+// Survey compares the nodes' copies of the metadata log. It shows which copy goes furthest, and what is wrong with any.
 type Survey struct {
 	Copies   []*storedlog.Copy  // the furthest first
 	Voters   []storedlog.Voter  // from the furthest copy; none: only controller.quorum.voters has them
