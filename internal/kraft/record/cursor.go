@@ -12,7 +12,7 @@ type CorruptError struct {
 	Offset  int64 // of the byte in the decoded value, batch or stream
 	Reason  string
 	Cut     bool // the data is valid, but ends too early
-	Unknown bool // the record has an unknown apiKey, which a newer release may have
+	Unknown bool // the record has an unknown type or version, which a newer release may have
 }
 
 func (e *CorruptError) Error() string { return fmt.Sprintf("byte %d: %s", e.Offset, e.Reason) }

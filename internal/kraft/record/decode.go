@@ -2,6 +2,7 @@ package record
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math"
 
 	"github.com/google/uuid"
@@ -45,7 +46,7 @@ func (d *Decoder) Decode(value []byte) (Record, error) {
 	switch {
 	case d.err != nil:
 	case key > math.MaxInt16 || m == nil:
-		d.failAt(1, "unknown apiKey %d: no metadata record of Apache Kafka up to 4.4 has it", key)
+		d.failAt(1, "unknown apiKey %d", key)
 		d.err.Unknown = true
 	case version > math.MaxInt16:
 		d.failAt(2, "invalid record version %d", version)
@@ -66,6 +67,7 @@ func (d *Decoder) DecodeControl(key, value []byte) (Record, error) {
 	switch m := LookupControl(controlType); {
 	case m == nil:
 		d.fail("unknown control record type %d", controlType)
+		d.err.Unknown = controlType > LeaderChangeMessage.Key // lower types are the markers of a topic's transactions
 	case len(value) < 2:
 		d.fail("%s has only %d bytes", m.Type, len(value))
 	case value[0] > math.MaxInt8:
@@ -83,6 +85,10 @@ func (d *Decoder) decode(m *Message, version int16) (Record, error) {
 	r.decode(d)
 	if d.pos < len(d.data) {
 		d.fail("%d bytes after the end of %s version %d", len(d.data)-d.pos, m.Name, version)
+	}
+	if d.err != nil && version > m.Latest {
+		d.err.Reason = fmt.Sprintf("unknown version %d of %s: %s", version, m.Name, d.err.Reason)
+		d.err.Unknown = true
 	}
 	if d.err != nil {
 		return nil, d.err

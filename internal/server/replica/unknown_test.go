@@ -34,7 +34,7 @@ func TestUnknownMetadata(t *testing.T) {
 			"upgrade metadata.version to 7 (3.3-IV3) with the release that the cluster runs now, then start this one"},
 		{"a record to come", [][]byte{level(34), {1, 31, 0, 0}},
 			"the cluster metadata, at metadata.version 34 (4.5-IV0), has a record that this release does not know: " +
-				"unknown apiKey 31: ",
+				"unknown apiKey 31",
 			runNewer},
 		{"corruption", [][]byte{{1, 12, 0, 9}}, "", ""},
 	} {

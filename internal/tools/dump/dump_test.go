@@ -304,8 +304,7 @@ func TestCorruption(t *testing.T) {
 		{"epoch goes back", logName, join(batch(0, 2, level), batch(1, 1, level)), 76,
 			"leader epoch 1 follows one with epoch 2", 2},
 		{"unknown record", logName, join(batch(0, 2, level, unknown, level, unknown), batch(4, 2, level)), 61 + 15 + 6,
-			"the record with offset 1 cannot be decoded: in its value, byte 1: unknown apiKey 99: " +
-				"no metadata record of Apache Kafka up to 4.4 has it; in total, 2 records", 5},
+			"the record with offset 1 cannot be decoded: in its value, byte 1: unknown apiKey 99; in total, 2 records", 5},
 		{"batch of another topic with a producer", logName, ofTopic, 43, "has no producers", 0},
 		{"records of another topic", logName, batch(0, 0, []byte("hello"), level), 61 + 6,
 			"kafka-dump-log for segments of other topics", 0},
@@ -360,7 +359,7 @@ func TestCorruption(t *testing.T) {
 func TestNotDecoded(t *testing.T) {
 	data := batch(5, 1, []byte{1, 99, 0, 0})
 	out, _ := dumped(data, "00000000000000000005.log", Options{JSON: true})
-	const reason = "byte 1: unknown apiKey 99: no metadata record of Apache Kafka up to 4.4 has it"
+	const reason = "byte 1: unknown apiKey 99"
 	want := `{"offset":5,"timestamp":0,"error":"` + reason + `","value":"AWMAAA=="}` + "\n"
 	if !strings.Contains(out, want) {
 		t.Errorf("no line %s in\n%s", want, out)
