@@ -21,9 +21,9 @@ const (
 
 // FirstWith returns the lowest level that has a capability, such as MetadataVersion.SupportsScram, or 0 if none has it.
 func FirstWith(capability func(MetadataVersion) bool) MetadataVersion {
-	for _, v := range versions {
-		if capability(v.level) {
-			return v.level
+	for _, v := range Versions() {
+		if capability(v) {
+			return v
 		}
 	}
 	return 0
@@ -69,10 +69,6 @@ func (v MetadataVersion) SupportsHostRanges() bool { return v.Includes(addressRa
 func (v MetadataVersion) SupportsControllerUnregistration() bool {
 	return v.Includes(controllerUnregistration)
 }
-
-// SupportsClusterID reports whether the cluster's metadata includes its id (KIP-1262). At such a level nodes can be
-// formatted without a cluster id.
-func (v MetadataVersion) SupportsClusterID() bool { return v.Includes(KIP1262) }
 
 // UpgradesQuorum reports whether a leader whose highest stable level is newest can make a static quorum dynamic. Older
 // leaders accept the request, and change only the level that they report. newest may be an unknown level.

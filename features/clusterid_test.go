@@ -18,7 +18,7 @@ func TestEachReleaseHasALevelWithClusterID(t *testing.T) {
 		stable := r.DefaultVersion(false)
 		addsID := func(v MetadataVersion) bool { return v.SupportsClusterID() && v.Includes(stable) }
 		if !slices.ContainsFunc(Versions(), addsID) {
-			t.Errorf(`no level is %v with ClusterIdRecord: see "8. Feature levels" in docs/design.md`, stable)
+			t.Errorf(`no level is %v with ClusterIdRecord: add a row to clusterIDLevels`, stable)
 		}
 	}
 }
@@ -66,22 +66,19 @@ func TestOwnLevelsAreAnnouncedInOrder(t *testing.T) {
 	}
 }
 
-// assumeOneOwnLevel lists the code of other packages that is wrong for a second level with ClusterIdRecord, although
-// its tests pass.
-var assumeOneOwnLevel = []string{
-	"internal/tools/client/levelchange.go: downgrade --wait does not wait, and upgrade does not warn that Kafka " +
-		"cannot join",
-	"KnowsClusterID in internal/kraft/raft and raftrpc: a voter that knows only 4.4-KIP1262 counts for a bootstrap",
-	"LatestTargets and canCommitClusterID in internal/tools/health: a cluster at 4.4-KIP1262 is offered a level " +
-		"that it cannot reach, and never the new one",
-	"the advice to upgrade to 4.4-KIP1262, or to downgrade to 4.4: git grep -E 'KIP1262|(version|to) 4\\.4' '*.go'",
-}
+func TestWithAndWithoutClusterID(t *testing.T) {
+	released := clusterIDLevels
+	t.Cleanup(func() { clusterIDLevels = released })
+	clusterIDLevels = []clusterIDLevel{{1262, "4.3-KIP1262", 30}, {1263, "4.4-KIP1262", 33}} // as if we had begun earlier
 
-func TestOtherPackagesKnowEachOwnLevel(t *testing.T) {
-	if len(ownLevels()) == 1 {
-		return
+	for _, c := range []struct{ level, with, without MetadataVersion }{
+		{7, 1262, 7}, {30, 1262, 30}, {31, 1263, 31}, {33, 1263, 33}, {1262, 1262, 30}, {1263, 1263, 33},
+		{0, 0, 0}, {34, 0, 34}, {1264, 0, 1264},
+	} {
+		if with, without := c.level.WithClusterID(), c.level.WithoutClusterID(); with != c.with || without != c.without {
+			t.Errorf("level %d is %d with the cluster id, and %d without", c.level, with, without)
+		}
 	}
-	for _, place := range assumeOneOwnLevel {
-		t.Errorf("correct and test this, then remove it from assumeOneOwnLevel: %s", place)
-	}
+	t.Run("each adds only the id", TestOwnLevelAddsOnlyTheClusterID)
+	t.Run("each is announced", TestOwnLevelsAreAnnouncedInOrder)
 }

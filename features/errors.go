@@ -70,6 +70,13 @@ func (e *UnstableVersionError) Error() string {
 		e.Version, e.Version)
 }
 
+// UnstableLevelError is UnstableVersionError for the other features.
+type UnstableLevelError struct{ Level Level }
+
+func (e *UnstableLevelError) Error() string {
+	return fmt.Sprintf("%v is unstable; it requires unstable.feature.versions.enable=true", e.Level)
+}
+
 // KRaftVersionError reports a kraft.version that contradicts the kind of quorum.
 type KRaftVersionError struct {
 	Level        int16

@@ -91,8 +91,14 @@ func All() []Feature {
 // Name returns the name of the feature, such as group.version.
 func (f Feature) Name() string { return f.name }
 
-// LatestLevel returns the highest level of the feature. The lowest is 0.
+// LatestLevel returns the highest level of the feature, which may be unstable. The lowest is 0.
 func (f Feature) LatestLevel() int16 { return int16(len(f.levels) - 1) }
+
+// highestLevel returns the highest stable level, or LatestLevel if unstable is true. The row of the newest release says
+// which levels are stable.
+func (f Feature) highestLevel(unstable bool) int16 {
+	return NewestRelease().features[f.name].level(unstable)
+}
 
 // DefaultLevel returns the level that a new cluster with metadata.version v gets by default.
 func (f Feature) DefaultLevel(v MetadataVersion) int16 {

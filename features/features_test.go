@@ -113,7 +113,8 @@ func TestRegistryOfKafka(t *testing.T) {
 			continue
 		}
 		names = append(names, k.Name)
-		if f.LatestLevel() != k.LatestProduction || f.LatestLevel() != k.LatestTesting {
+		if f.highestLevel(false) != k.LatestProduction || f.highestLevel(true) != k.LatestTesting ||
+			f.LatestLevel() != k.LatestTesting {
 			t.Errorf("%s: latest level %d, Kafka has %+v", k.Name, f.LatestLevel(), k)
 		}
 		for i, l := range k.Levels {

@@ -64,8 +64,8 @@ type Resolved struct {
 
 // Resolve completes c with default levels. It checks that features and levels exist, that requirements are met, and
 // that the server supports the levels. It reports all problems at once, joined: *AmbiguousVersionError,
-// *KRaftVersionError, *NewerThanReleaseError, *RequirementError, *UnknownLevelError, *UnstableVersionError and
-// *UnsupportedFeatureError.
+// *KRaftVersionError, *NewerThanReleaseError, *RequirementError, *UnknownLevelError, *UnstableLevelError,
+// *UnstableVersionError and *UnsupportedFeatureError.
 func Resolve(c Choice) (Resolved, error) {
 	// The errors are in the order in which Kafka finds them: it prints the first one only.
 	given := make(map[string]int16, len(c.Features))
@@ -101,7 +101,7 @@ func Resolve(c Choice) (Resolved, error) {
 	for _, f := range features {
 		l, ok := given[f.name]
 		if !ok {
-			l = f.DefaultLevel(v)
+			l = min(f.DefaultLevel(v), f.highestLevel(c.Unstable))
 			if c.Server != nil {
 				l = min(l, c.Server.features[f.name].level(c.Unstable))
 			}
@@ -110,6 +110,8 @@ func Resolve(c Choice) (Resolved, error) {
 		requires, err := Requirements(Level{f.name, l})
 		if err != nil {
 			errs = append(errs, err)
+		} else if c.Server == nil && l > f.highestLevel(c.Unstable) { // a server's own limits are checked below
+			errs = append(errs, &UnstableLevelError{Level{f.name, l}})
 		}
 		for _, r := range requires {
 			// Without a metadata.version there is nothing to compare with.

@@ -2,9 +2,9 @@ package features
 
 import "slices"
 
-// ClusterIDName is the feature by which a node announces that it knows KIP1262. The node supports its levels 0 to 1,
-// and no cluster finalizes it. A range of metadata.version cannot express that: a Kafka controller would take 7 to 1262
-// as a promise to know all levels in between.
+// ClusterIDName is the feature by which a node announces how many levels with the cluster id it knows: the range 0 to 1
+// means KIP1262. No cluster finalizes the feature. A range of metadata.version cannot express that: a Kafka controller
+// would take 7 to 1262 as a promise to know all levels in between.
 const ClusterIDName = "kstorage.cluster.id"
 
 // Range is the range of levels of a feature that a node supports. Nodes claim ranges when they register and in
@@ -19,10 +19,12 @@ type Range struct {
 func Claims(unstable bool) []Range {
 	claims := []Range{
 		{MetadataVersionName, int16(Minimum), int16(NewestRelease().DefaultVersion(unstable))},
-		{ClusterIDName, 0, 1},
+		{ClusterIDName, 0, int16(len(clusterIDLevels))},
 	}
 	for _, f := range registry {
-		claims = append(claims, Range{f.name, 0, f.LatestLevel()})
+		if highest := f.highestLevel(unstable); highest > 0 { // Kafka does not name the others either
+			claims = append(claims, Range{f.name, 0, highest})
+		}
 	}
 	return claims
 }
@@ -30,8 +32,8 @@ func Claims(unstable bool) []Range {
 // Supports reports whether a node that claims ranges supports level l. A feature that it does not name is one that it
 // supports at level 0 alone.
 func Supports(ranges []Range, l Level) bool {
-	if l == (Level{MetadataVersionName, int16(KIP1262)}) {
-		l = Level{ClusterIDName, 1}
+	if v := MetadataVersion(l.Level); l.Name == MetadataVersionName && v.SupportsClusterID() {
+		l = Level{ClusterIDName, int16(v-KIP1262) + 1}
 	}
 	r := RangeOf(ranges, l.Name)
 	return r.Min <= l.Level && l.Level <= r.Max

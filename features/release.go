@@ -1,7 +1,6 @@
 package features
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -201,14 +200,6 @@ func (e *UnknownReleaseError) Error() string {
 		return fmt.Sprintf("Confluent Platform %s has Apache Kafka %v, which is not a known release; %s", e.Version, v, known)
 	}
 	return fmt.Sprintf("%q is not a known release of Apache Kafka; %s", e.Version, known)
-}
-
-// Newer reports whether the version is that of a release after the known ones. Its servers start from the files of the
-// newest known release.
-func (e *UnknownReleaseError) Newer() bool {
-	newest, _ := parseServerVersion(NewestRelease().name)
-	v, ok := parseServerVersion(e.Version)
-	return ok && cmp.Or(cmp.Compare(v.major, newest.major), cmp.Compare(v.minor, newest.minor)) > 0
 }
 
 // NewerThanReleaseError reports a level that servers of a release do not support yet.

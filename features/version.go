@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// MetadataVersion is a level of metadata.version. For a level that does not exist, methods other than String and
-// Release return false.
+// MetadataVersion is a level of metadata.version. A level that does not exist includes no other, and has no
+// capability.
 type MetadataVersion int16
 
 // Levels of metadata.version.
@@ -38,7 +38,7 @@ type version struct {
 	metadataChange bool // the level changed the metadata, so a downgrade below it loses metadata
 }
 
-// versions are the levels of Apache Kafka from Minimum up, and ours.
+// versions are the levels of Apache Kafka from Minimum up. Ours are in clusterIDLevels.
 var versions = [...]version{
 	{7, "3.3-IV3", true, true},
 	{8, "3.4-IV0", true, true},
@@ -68,26 +68,32 @@ var versions = [...]version{
 	{32, "4.4-IV1", true, true},
 	{33, "4.4-IV2", true, true},
 	{34, "4.5-IV0", false, false},
-	{KIP1262, "4.4-KIP1262", true, true},
 }
 
 // Versions returns all levels: those of Apache Kafka in ascending order, then ours.
 func Versions() []MetadataVersion {
-	all := make([]MetadataVersion, len(versions))
-	for i, v := range versions {
-		all[i] = v.level
+	var all []MetadataVersion
+	for _, v := range versions {
+		all = append(all, v.level)
+	}
+	for _, own := range clusterIDLevels {
+		all = append(all, own.level)
 	}
 	return all
 }
 
 // StableLevels lists the stable levels for a person to read.
 func StableLevels() string {
-	return fmt.Sprintf("%d (%v) to %d (%v), and %d (%v)", Minimum, Minimum, LatestKafka, LatestKafka, KIP1262, KIP1262)
+	text := fmt.Sprintf("%d (%v) to %d (%v)", Minimum, Minimum, LatestKafka, LatestKafka)
+	for _, own := range clusterIDLevels {
+		text += fmt.Sprintf(", and %d (%s)", own.level, own.name)
+	}
+	return text
 }
 
 // Known reports whether the level exists.
 func (v MetadataVersion) Known() bool {
-	return (v >= Minimum && v <= latestKafkaUnstable) || v == KIP1262
+	return (v >= Minimum && v <= latestKafkaUnstable) || v.SupportsClusterID()
 }
 
 // Includes reports whether a cluster at level v has all that came with the level other. The numbers do not show that:
@@ -96,10 +102,10 @@ func (v MetadataVersion) Includes(other MetadataVersion) bool {
 	switch {
 	case !v.Known():
 		return false
-	case v == KIP1262:
-		return other <= BaseOfKIP1262 || other == KIP1262
+	case other.SupportsClusterID():
+		return other <= v
 	}
-	return other <= v
+	return other <= v.WithoutClusterID()
 }
 
 // entry returns the registry's line for v, an empty one if there is none.
@@ -107,8 +113,8 @@ func (v MetadataVersion) entry() version {
 	switch {
 	case !v.Known():
 		return version{}
-	case v == KIP1262:
-		return versions[len(versions)-1]
+	case v.SupportsClusterID():
+		return version{level: v, name: clusterIDLevels[v-KIP1262].name, production: true, metadataChange: true}
 	}
 	return versions[v-Minimum]
 }
@@ -134,30 +140,28 @@ func (v MetadataVersion) Production() bool { return v.entry().production }
 // loss of metadata (KIP-778), but see DropsClusterID.
 func (v MetadataVersion) DidMetadataChange() bool { return v.entry().metadataChange }
 
-// DropsClusterID reports whether going from v to next is the downgrade from 4.4-KIP1262 to 4.4-IV2. It removes the
-// cluster id from the metadata. That loses nothing, because every node has the id on disk.
-func (v MetadataVersion) DropsClusterID(next MetadataVersion) bool {
-	return v == KIP1262 && next == BaseOfKIP1262
-}
-
 // ParseVersion returns the level for the name of a level, such as 4.0-IV3, or for a release. A release, such as 4.0 or
 // 4.0.1, stands for its highest stable level in Apache Kafka. The names of unstable levels are accepted only if
 // unstable is true. The error is an *UnknownVersionError.
 func ParseVersion(release string, unstable bool) (MetadataVersion, error) {
-	name := release
-	// Only the first two parts count, so that 4.0.1 is 4.0, and as in Kafka 4.0-IV3.1 is 4.0-IV3. As in Java, empty
-	// trailing parts are dropped: "4.0." has two and is taken whole, which no level matches.
-	if parts := strings.Split(strings.TrimRight(release, "."), "."); len(parts) > 2 {
-		name = parts[0] + "." + parts[1]
-	}
-	for _, v := range slices.Backward(versions[:]) {
+	name := withoutPatch(release)
+	for _, v := range slices.Backward(Versions()) {
 		switch {
-		case v.production && v.level != KIP1262 && v.level.Release() == name, // the newest comes first
-			v.name == name && (v.production || unstable):
-			return v.level, nil
+		case v.Production() && !v.SupportsClusterID() && v.Release() == name, // the newest comes first
+			v.String() == name && (v.Production() || unstable):
+			return v, nil
 		}
 	}
 	return 0, &UnknownVersionError{Release: release, Unstable: unstable}
+}
+
+// withoutPatch returns the first two parts, so that 4.0.1 is 4.0, and as in Kafka 4.0-IV3.1 is 4.0-IV3. As in Java,
+// empty trailing parts are dropped: "4.0." has two and is taken whole, which no level matches.
+func withoutPatch(release string) string {
+	if parts := strings.Split(strings.TrimRight(release, "."), "."); len(parts) > 2 {
+		return parts[0] + "." + parts[1]
+	}
+	return release
 }
 
 // DefaultVersion returns the level with which a node is formatted if the release of its server is not known.

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -56,7 +57,7 @@ func (p *planner) checkKafkaReads() error {
 	return nil
 }
 
-// hasRunWithClusterID reports whether the node keeps a metadata log that it has written at features.KIP1262.
+// hasRunWithClusterID reports whether the node keeps a metadata log that it has written with a ClusterIdRecord.
 func (p *planner) hasRunWithClusterID() bool {
 	hasRecords, err := raftlog.HasRecords(p.disk, p.metadataLog())
 	return err == nil && hasRecords && loadsClusterID(p.disk, p.metadataLog())
@@ -164,18 +165,19 @@ func (p *planner) fixUnreadable(isUnused bool) string {
 	}
 	return fmt.Sprintf("Keep the directories. To use Kafka, first run %v on them, which converts the files once the "+
 		"cluster is at metadata.version %s or below. See docs/without-cluster-id.md for the downgrade.",
-		start, features.BaseOfKIP1262)
+		start, features.LatestKafka)
 }
 
 // optionsForKafka says with which options an empty node gets files that Kafka reads.
 func (p *planner) optionsForKafka() string {
 	zero, _ := readBootstrap(p.disk, p.zeroPath()) // the server reports a file that cannot be read
 	if p.Restored != nil || zero.restored {
-		return fmt.Sprintf("with --restore, --cluster-id and --release-version %s", features.BaseOfKIP1262)
+		level := cmp.Or(zero.version(), p.MetadataVersion)
+		return fmt.Sprintf("with --restore, --cluster-id and --release-version %s", level.WithoutClusterID())
 	}
 	const withID = "with --cluster-id or with --auto"
 	if !p.DefaultVersion && p.MetadataVersion.SupportsClusterID() {
-		return fmt.Sprintf("%s, at a metadata.version up to %s", withID, features.BaseOfKIP1262)
+		return fmt.Sprintf("%s, at a metadata.version up to %s", withID, p.MetadataVersion.WithoutClusterID())
 	}
 	return withID
 }

@@ -115,21 +115,22 @@ func (p *planner) warnIgnored() {
 				v.NodeID, v.DirectoryID, d.Path, d.Properties.DirectoryID))
 		}
 	}
-	if p.dropsChosenVersion() {
+	// Other differences get no warning, because scripts pass the option before every start.
+	if kept := p.keptVersion(); kept.SupportsClusterID() {
 		ignored = append(ignored, fmt.Sprintf("metadata.version %s (the zero checkpoint keeps %s and its feature levels)",
-			p.MetadataVersion, features.KIP1262))
+			p.MetadataVersion, kept))
 	}
 	if len(ignored) > 0 {
 		p.warning("ignored, because %s was formatted before: %s", o.MetadataLogDir, strings.Join(ignored, ", "))
 	}
 }
 
-// dropsChosenVersion reports whether the options choose a metadata.version of Kafka's for a controller that proposes
-// one with ClusterIdRecord. Other differences get no warning, because scripts pass the option before every start.
-func (p *planner) dropsChosenVersion() bool {
+// keptVersion returns the metadata.version that a formatted controller proposes, if the options choose one of Kafka's.
+// Otherwise it returns 0.
+func (p *planner) keptVersion() features.MetadataVersion {
 	if p.DefaultVersion || p.MetadataVersion.SupportsClusterID() || p.formats(p.options.MetadataLogDir) {
-		return false
+		return 0
 	}
 	zero, _ := readBootstrap(p.disk, p.zeroPath()) // the server reports a file that cannot be read
-	return zero.version().SupportsClusterID()
+	return zero.version()
 }

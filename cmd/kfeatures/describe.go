@@ -64,7 +64,7 @@ func (s *session) describe(ctx context.Context, o *describeOptions) error {
 	}
 	if client.ExcludesKafka(d.Levels) {
 		s.Hint(fmt.Sprintf("%v is in effect, and the cluster id is committed: nodes announce this level by "+
-			"kstorage.cluster.id, which always stays at 0, and not by their SupportedMaxVersion.", features.KIP1262))
+			"kstorage.cluster.id, which always stays at 0, and not by their SupportedMaxVersion.", versionIn(d.Levels)))
 	}
 	return err
 }

@@ -75,7 +75,7 @@ func (s *session) plan(ctx context.Context, o *planOptions) error {
 	s.WarnAll(v.Unseen)
 	s.WarnAll(plan.Warnings)
 	if client.ExcludesKafka(plan.Levels) {
-		s.Warn(s.kafkaCannotJoin())
+		s.Warn(s.kafkaCannotJoin(versionIn(plan.Levels)))
 	}
 	command := s.nextCommand(o, plan)
 	return s.Result(planResult{Document: s.Document(), Plan: plan, Command: command}, s.planText(plan, command))

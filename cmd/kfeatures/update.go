@@ -98,8 +98,9 @@ func (s *session) report(ctx context.Context, o *changeOptions, cluster *client.
 			What:     fmt.Sprintf("%d out of %d operation(s) failed.", failed, len(wanted)),
 		}
 		if s.Command == upgrade && client.DropsClusterID(u.before, wanted) {
+			present := versionIn(u.before)
 			total.Fix = fmt.Sprintf("the cluster is at %v, which is above %v; %s",
-				features.KIP1262, features.BaseOfKIP1262, s.howKafkaCanJoin())
+				present, versionIn(wanted), s.howKafkaCanJoin(present))
 		}
 		printErr := s.printUpdate(document, out.String())
 		return errors.Join(printErr, total, u.Obstacle, s.explain(u.Err))

@@ -11,20 +11,24 @@ import (
 	"kstorage/internal/tools/health"
 )
 
-// howKafkaCanJoin returns the advice for leaving 4.4-KIP1262. No downgrade returns to a level below that of 4.4.
-func (s *session) howKafkaCanJoin() string {
-	release := features.BaseOfKIP1262.Release()
+// versionIn returns the metadata.version among the levels, or 0.
+func versionIn(levels []features.Level) features.MetadataVersion {
+	return features.MetadataVersion(health.LevelOf(levels, features.MetadataVersionName).Level)
+}
+
+// howKafkaCanJoin returns the advice for leaving a level with ClusterIdRecord.
+func (s *session) howKafkaCanJoin(level features.MetadataVersion) string {
+	release := level.WithoutClusterID().Release()
 	command := s.Connection().Kfeatures("downgrade", "--release-version", release, "--wait")
 	return fmt.Sprintf("to let Kafka %s or newer join, run %v", release, command)
 }
 
-// kafkaCannotJoin names the cost of 4.4-KIP1262.
-func (s *session) kafkaCannotJoin() string {
-	return fmt.Sprintf("Apache Kafka cannot join a cluster at metadata.version %v; %s",
-		features.KIP1262, s.howKafkaCanJoin())
+// kafkaCannotJoin names the cost of such a level.
+func (s *session) kafkaCannotJoin(level features.MetadataVersion) string {
+	return fmt.Sprintf("Apache Kafka cannot join a cluster at metadata.version %v; %s", level, s.howKafkaCanJoin(level))
 }
 
-// warnIfKafkaCannotJoin warns of an upgrade that reaches 4.4-KIP1262. It also warns if the outcome is unknown,
+// warnIfKafkaCannotJoin warns of an upgrade that reaches such a level. It also warns if the outcome is unknown,
 // because a repeated command may find that level in place, and then does not warn.
 func (s *session) warnIfKafkaCannotJoin(u levelUpdate) {
 	if client.ExcludesKafka(u.before) || !client.ExcludesKafka(u.wanted) {
@@ -33,9 +37,9 @@ func (s *session) warnIfKafkaCannotJoin(u levelUpdate) {
 	i := slices.Index(u.wanted, health.LevelOf(u.wanted, features.MetadataVersionName))
 	switch {
 	case u.MaybeDone:
-		s.Warn("the upgrade may have been committed, and " + s.kafkaCannotJoin())
+		s.Warn("the upgrade may have been committed, and " + s.kafkaCannotJoin(versionIn(u.wanted)))
 	case u.Err == nil && u.Refused[i] == nil:
-		s.Warn(s.kafkaCannotJoin())
+		s.Warn(s.kafkaCannotJoin(versionIn(u.wanted)))
 	}
 }
 

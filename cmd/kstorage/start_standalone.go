@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"kstorage/features"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/hostport"
 	"kstorage/internal/base/shell"
@@ -69,7 +68,7 @@ func neededBroker(conf *config.Config, address string) string {
 	if level.SupportsClusterID() {
 		controller := shell.Target{"--bootstrap-controller", address}
 		return fmt.Sprintf("Topics need a Kafka broker, which cannot read metadata.version %s. Downgrade first:\n  %v",
-			level, controller.Kfeatures("downgrade", "--release-version", features.BaseOfKIP1262.Release(), "--wait"))
+			level, controller.Kfeatures("downgrade", "--release-version", level.WithoutClusterID().Release(), "--wait"))
 	}
 	return fmt.Sprintf("Topics need a broker of Kafka %s or newer.", level.Release())
 }

@@ -24,7 +24,7 @@ func Version(s *Session, number string) *cli.Command {
 				ProgramVersion:   number,
 				Go:               runtime.Version(),
 				MetadataVersion:  features.LatestKafka.String(),
-				ClusterIDVersion: features.KIP1262.String(),
+				ClusterIDVersion: features.LatestKafka.WithClusterID().String(),
 			}
 			text := fmt.Sprintf("%s %s (metadata.version up to %s, %s)\nIt also supports metadata.version %s.\n",
 				r.Program, number, r.MetadataVersion, r.Go, r.ClusterIDVersion)

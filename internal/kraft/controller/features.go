@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -114,8 +115,9 @@ func (c *Controller) checkUpdate(
 		return refuse("A feature version cannot be less than 0.")
 	}
 	if name == features.ClusterIDName {
+		withID := cmp.Or(c.image.MetadataVersion().WithClusterID(), features.LatestKafka.WithClusterID())
 		return refuse("Nodes only announce this feature. To store the cluster id in the metadata, "+
-			"upgrade with --release-version %v.", features.KIP1262)
+			"upgrade with --release-version %v.", withID)
 	}
 	if reason := c.unsupported(name, level); reason != "" {
 		return refuse("%s", reason)

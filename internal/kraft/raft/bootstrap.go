@@ -107,7 +107,7 @@ func (c *Core) handleBootstrap(in Received, r *BootstrapRequest) {
 // levelSupportedBy reports whether a node can read a log that begins at the level of r.
 func (r *BootstrapRequest) levelSupportedBy(v *ApiVersionsResponse) bool {
 	if r.CarriesID {
-		return v.KnowsClusterID
+		return r.Level <= v.MaxClusterIDLevel
 	}
 	return v.MinMetadataVersion <= r.Level && r.Level <= v.MaxMetadataVersion
 }

@@ -126,7 +126,7 @@ func snapshotAt5(_ *Config, r *Recovered) {
 func TestBootstrap(t *testing.T) {
 	c, other := "C", "other"
 	kafka := &ApiVersionsResponse{MinMetadataVersion: 7, MaxMetadataVersion: 33}
-	ours := &ApiVersionsResponse{MinMetadataVersion: 7, MaxMetadataVersion: 33, KnowsClusterID: true}
+	ours := &ApiVersionsResponse{MinMetadataVersion: 7, MaxMetadataVersion: 33, MaxClusterIDLevel: 1262}
 	old := &ApiVersionsResponse{MinMetadataVersion: 7, MaxMetadataVersion: 30}
 	type peer struct {
 		versions *ApiVersionsResponse // nil: refuses connections
@@ -191,6 +191,15 @@ func TestBootstrap(t *testing.T) {
 		}
 		if got == refused && !l.core.paused() {
 			t.Errorf("%s: the node may stand again at once", name)
+		}
+	}
+}
+
+func TestVoterMustKnowTheVeryLevelThatCarriesTheID(t *testing.T) {
+	request := &BootstrapRequest{Level: 1263, CarriesID: true}
+	for known, want := range map[int16]bool{0: false, 1262: false, 1263: true, 1264: true} {
+		if got := request.levelSupportedBy(&ApiVersionsResponse{MaxClusterIDLevel: known}); got != want {
+			t.Errorf("a voter that knows up to %d: %v", known, got)
 		}
 	}
 }

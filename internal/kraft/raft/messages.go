@@ -185,7 +185,7 @@ type (
 
 		MinMetadataVersion int16
 		MaxMetadataVersion int16
-		KnowsClusterID     bool // it can read the level that carries the cluster id
+		MaxClusterIDLevel  int16 // the highest metadata.version that carries the cluster id and that it can read, or 0
 	}
 
 	// DescribeQuorumRequest asks a leader to describe all replicas.

@@ -153,7 +153,7 @@ func TestUnformattedLeaderBootstraps(t *testing.T) {
 		}
 		for _, from := range []ReplicaKey{{2, notFormatted}, test.three} {
 			if from != down {
-				l.core.role.(*leader).recordVersions(l.core, from.NodeID, &ApiVersionsResponse{KnowsClusterID: true})
+				l.core.role.(*leader).recordVersions(l.core, from.NodeID, &ApiVersionsResponse{MaxClusterIDLevel: 1262})
 				follow(from)
 			}
 		}
@@ -186,7 +186,7 @@ func TestUnformattedLeaderAwaits(t *testing.T) {
 	}
 	l.ask(&BootstrapRequest{Epoch: 3, Level: 1262, CarriesID: true})
 	follow := func(id NodeID) {
-		l.core.role.(*leader).recordVersions(l.core, id, &ApiVersionsResponse{KnowsClusterID: true})
+		l.core.role.(*leader).recordVersions(l.core, id, &ApiVersionsResponse{MaxClusterIDLevel: 1262})
 		l.ask(&FetchRequest{Replica: ReplicaKey{id, notFormatted}, Epoch: 3, FetchOffset: 10, LastFetchedEpoch: 2})
 	}
 	follow(2)

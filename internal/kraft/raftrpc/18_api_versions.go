@@ -29,8 +29,19 @@ func decodeApiVersionsResponse(r *kmsg.ApiVersionsResponse) raft.Response {
 		case features.MetadataVersionName:
 			out.MinMetadataVersion, out.MaxMetadataVersion = f.MinVersion, f.MaxVersion
 		case features.ClusterIDName:
-			out.KnowsClusterID = f.MaxVersion > 0
+			out.MaxClusterIDLevel = maxClusterIDLevel(features.Range{Name: f.Name, Max: f.MaxVersion})
 		}
 	}
 	return out
+}
+
+// maxClusterIDLevel returns the highest metadata.version that a range of features.ClusterIDName announces, or 0.
+func maxClusterIDLevel(announced features.Range) (highest int16) {
+	for _, v := range features.Versions() {
+		level := features.Level{Name: features.MetadataVersionName, Level: int16(v)}
+		if features.Supports([]features.Range{announced}, level) {
+			highest = level.Level
+		}
+	}
+	return highest
 }

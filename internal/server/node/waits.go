@@ -61,12 +61,7 @@ func (n *node) waitsFor(v *replica.View) string {
 		return fmt.Sprintf("the cluster metadata from the leader, node %d at %s",
 			v.Leader.LeaderID, v.Leader.Endpoint.Address())
 	case v.ClusterID == "" && version != 0 && !version.SupportsClusterID():
-		return fmt.Sprintf("the cluster id: this node cannot learn it, "+
-			"because the cluster's metadata.version %s does not include it. "+
-			"Stop this node, empty its log directories, and format it (%v). "+
-			"Or, if no node runs Apache Kafka, which cannot join at the new level, run: %v", version,
-			n.settings.Arguments.Kstorage("format", "--cluster-id-from-quorum"),
-			n.settings.Arguments.Kfeatures("upgrade", "--feature", fmt.Sprintf("metadata.version=%d", features.KIP1262)))
+		return n.cannotLearnID(version)
 	case v.ClusterID == "":
 		return "the cluster id, which the active controller writes with its first records"
 	}
@@ -184,4 +179,18 @@ func (n *node) waitReady(ctx context.Context) {
 		case <-v.Replaced():
 		}
 	}
+}
+
+// cannotLearnID explains the wait of a node without a cluster id, at a level whose metadata lacks the id.
+func (n *node) cannotLearnID(version features.MetadataVersion) string {
+	why := fmt.Sprintf("the cluster id: this node cannot learn it, "+
+		"because the cluster's metadata.version %s does not include it. "+
+		"Stop this node, empty its log directories, and format it (%v)", version,
+		n.settings.Arguments.Kstorage("format", "--cluster-id-from-quorum"))
+	withID := version.WithClusterID()
+	if withID == 0 { // no upgrade leads there from an unstable level
+		return why
+	}
+	return fmt.Sprintf("%s. Or, if no node runs Apache Kafka, which cannot join at the new level, run: %v", why,
+		n.settings.Arguments.Kfeatures("upgrade", "--feature", fmt.Sprintf("metadata.version=%d", withID)))
 }

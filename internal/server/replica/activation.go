@@ -70,7 +70,7 @@ func (m *Metadata) activate() error {
 	m.cfg.Logger.Info("Active controller", "epoch", l.Epoch, "bootstrap", len(batches) > 0 && !inTransaction)
 	if level := m.active.controller.Image().MetadataVersion(); image.MetadataVersion() == 0 && level.SupportsClusterID() {
 		m.cfg.Logger.Warn("Apache Kafka cannot join this new cluster at its metadata.version. Before you add Kafka brokers, "+
-			"downgrade it to 4.4: see docs/without-cluster-id.md", "metadata.version", level)
+			"downgrade it to "+level.Release()+": see docs/without-cluster-id.md", "metadata.version", level)
 	}
 	return nil
 }

@@ -220,10 +220,14 @@ func (p *process) serve(c *call) {
 	if _, ok := c.request.(*raft.ApiVersionsRequest); ok {
 		// docs/design.md, section 10: a node without a cluster id must not become a voter.
 		known := p.machine.clusterID != "" || p.status.IsVoter
-		p.w.network.respond(c, outcome{response: &raft.ApiVersionsResponse{
+		versions := &raft.ApiVersionsResponse{
 			HasKRaftVersion: known, MaxKRaftVersion: 1,
-			MinMetadataVersion: 7, MaxMetadataVersion: int16(features.LatestKafka), KnowsClusterID: !p.machine.kafka,
-		}})
+			MinMetadataVersion: 7, MaxMetadataVersion: int16(features.LatestKafka),
+		}
+		if !p.machine.kafka {
+			versions.MaxClusterIDLevel = int16(features.LatestKafka.WithClusterID())
+		}
+		p.w.network.respond(c, outcome{response: versions})
 		return
 	}
 	p.receive(c)

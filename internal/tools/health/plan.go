@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -27,9 +28,13 @@ func ReleaseTarget(version features.MetadataVersion) *Target {
 }
 
 // LatestTargets returns the releases that upgrade --latest may go to, the newest first. Each has the levels of
-// newDefaults, but leaves out eligible leader replicas if that feature may weaken acks=all.
+// newDefaults, but leaves out eligible leader replicas if that feature may weaken acks=all. A cluster that has its id
+// in the metadata keeps it there.
 func LatestTargets(v *View) (targets []*Target) {
 	for _, version := range releases() {
+		if v.metadataVersion().SupportsClusterID() {
+			version = version.WithClusterID()
+		}
 		if !v.Raises(metadataLevel(version)) {
 			break
 		}
@@ -168,18 +173,18 @@ func (p Planner) Latest(targets []*Target) *Plan {
 		}
 	}
 	p.explainNewer(plan, newer)
-	if len(plan.Blockers) == 0 && p.canCommitClusterID() {
-		plan.Optional = features.KIP1262.String()
+	withID := cmp.Or(target.Version, p.metadataVersion()).WithClusterID()
+	if len(plan.Blockers) == 0 && p.canCommitClusterID(withID) {
+		plan.Optional = withID.String()
 	}
 	return plan
 }
 
-// canCommitClusterID reports whether 4.4-KIP1262 is an upgrade, and all nodes are known to support it.
-func (v *View) canCommitClusterID() bool {
-	present := v.metadataVersion()
-	isUpgrade := !present.SupportsClusterID() && features.KIP1262.Includes(present)
-	mayBeKafka := func(n *Node) bool { return !n.isKstorage() }
-	return isUpgrade && v.HasAllRegistrations.IsYes() && !slices.ContainsFunc(v.members(), mayBeKafka)
+// canCommitClusterID reports whether a level adds the id to the metadata, and all nodes are known to support it.
+func (v *View) canCommitClusterID(level features.MetadataVersion) bool {
+	addsID := level.SupportsClusterID() && !v.metadataVersion().SupportsClusterID()
+	mayLackIt := func(n *Node) bool { return !n.isKstorage() || !n.maySupport(metadataLevel(level)) }
+	return addsID && v.HasAllRegistrations.IsYes() && !slices.ContainsFunc(v.members(), mayLackIt)
 }
 
 // choose returns the newest target that all nodes support and that the leader has not refused, and the targets before
@@ -225,7 +230,7 @@ func (v *View) anyMemberRuns(version features.MetadataVersion) bool {
 		if v.mayBeFormerBroker(n) && !n.Running.IsUnknown() { // its old registration hides the release that it runs
 			newest, known = n.stable(n.Running)
 		}
-		return known && newest >= version
+		return known && newest >= version.WithoutClusterID()
 	})
 }
 
@@ -321,7 +326,8 @@ const wayBack = "to return to an older release after this upgrade, lower the lev
 
 // needsSnapshotsToGoBack reports whether a target raises levels, and metadata.version can return from it.
 func (v *View) needsSnapshotsToGoBack(t *Target) bool {
-	if t.Version.SupportsClusterID() { // the downgrade from this level writes the snapshots by itself
+	onlyAddsID := t.Version.SupportsClusterID() && !v.Raises(metadataLevel(t.Version.WithoutClusterID()))
+	if onlyAddsID { // the downgrade from this level writes the snapshots by itself
 		return false
 	}
 	return slices.ContainsFunc(t.Levels, v.Raises) && !v.oneWay(metadataLevel(t.Version))
@@ -427,7 +433,8 @@ func (p Planner) remedy(n *Node, version features.MetadataVersion) string {
 	case version.SupportsClusterID() && n.Broker.IsNo():
 		fix = "run this controller with kstorage: see docs/migration.md"
 	case version.SupportsClusterID(): // kstorage stores no topics, so it cannot replace a broker
-		fix = fmt.Sprintf("no Kafka broker supports this level: choose %v while the cluster has one", features.BaseOfKIP1262)
+		fix = fmt.Sprintf("no Kafka broker supports this level: choose %v while the cluster has one",
+			version.WithoutClusterID())
 	}
 	if p.mayBeFormerBroker(n) {
 		return p.formerBrokerFix(n) + "\notherwise " + fix

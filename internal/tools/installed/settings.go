@@ -2,16 +2,18 @@ package installed
 
 import "kstorage/features"
 
-// HasOtherSettings reports whether the server is known to be of another release than the newest known one, by whose
-// rules package config judges a file. kafkaVersion is the value of --kafka-version, or "". found may be nil.
+// HasOtherSettings reports whether the server is known to be of a release whose rules package config lacks: one before
+// that of features.Baseline, or an unknown one. kafkaVersion is the value of --kafka-version, or "". found may be nil.
 func HasOtherSettings(kafkaVersion string, found *Kafka) bool {
-	if kafkaVersion != "" {
-		server, _ := features.ParseRelease(kafkaVersion) // an unknown release is another one
-		if server != features.NewestRelease() {
-			return true
-		}
+	if kafkaVersion != "" && !hasKnownRules(ReleaseOfSettings(kafkaVersion, nil)) {
+		return true
 	}
-	return found != nil && found.BesideProgram && (found.Newer || found.Release != features.NewestRelease())
+	return found != nil && found.BesideProgram && !hasKnownRules(ReleaseOfSettings("", found))
+}
+
+// hasKnownRules does not compare with the newest release, so that a new release loosens no check of the one before.
+func hasKnownRules(server *features.Release) bool {
+	return server != nil && server.DefaultVersion(false).Includes(features.Baseline)
 }
 
 // ReleaseOfSettings returns the release that kafkaVersion names, or else that of found. It returns nil if that is no
