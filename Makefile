@@ -37,8 +37,6 @@ quote = $(subst '~/,~/','$(subst ','\'',$(1))/')
 TOP = $(call quote,$(DESTDIR)$(PREFIX))
 DOC = $(TOP)share/doc/kstorage
 
-# The release of Go for `make dist` and the workflows. It is fixed, so that everybody gets the same checksums.
-DIST_GO = go$(shell cat .ci/.go-version)
 # Only the command line chooses a platform: build systems often have a PLATFORM in the environment.
 PLATFORM :=
 
@@ -71,7 +69,6 @@ install: ## After make build: install all below PREFIX (/usr/local), with DESTDI
 	  $(call quote,$(HOST))$$p completion fish >$(TOP)share/fish/vendor_completions.d/$$p.fish || exit 1; \
 	done
 
-dist: export GOTOOLCHAIN = $(DIST_GO)
 dist: ## Build a release's archives, packages and images in dist/; PLATFORM=linux/amd64 builds only one platform.
 	$(GO) -C release test ./...
 	$(GO) -C release run . $(TAGS) '$(PLATFORM)'
@@ -116,7 +113,6 @@ lint: gofmt ## Run gofmt, vet and staticcheck on all code, and check its style a
 	$(GO) -C release test -count=1 ./licences ./api
 	cd bench/rivals && $(GO) vet -tags bench ./... && "$$($(GO) -C ../.. tool -n staticcheck)" -tags bench ./...
 
-vuln: export GOTOOLCHAIN = $(DIST_GO)
 vuln: ## Look for known vulnerabilities in the code, its modules and Go itself; needs access to vuln.go.dev.
 	for module in . release bench/rivals; do \
 	  $(GO) -C $$module run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -tags $(TAGS),interop,bench ./... || exit 1; \

@@ -96,6 +96,7 @@ jobs:
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version-file: .ci/.go-version
+          check-latest: true
       - name: Choose the seeds
         run: echo "SEED=$((GITHUB_RUN_NUMBER * 1000000))" | tee -a "$GITHUB_ENV"
       - run: ${{ matrix.run }}

@@ -19,6 +19,7 @@ jobs:
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version-file: .ci/.go-version
+          check-latest: true
           cache: ${{ github.ref_type != 'tag' }} # a release trusts no cache
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run

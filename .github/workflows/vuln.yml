@@ -15,4 +15,5 @@ jobs:
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version-file: .ci/.go-version
+          check-latest: true
       - run: make vuln
