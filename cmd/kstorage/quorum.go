@@ -164,7 +164,9 @@ func (s *session) findAction(actions []*urfave.Command, args []string) (*urfave.
 		e.Fix = problem.DidYouMean(args[0], names)
 		return nil, e
 	case len(args) > 1:
-		return nil, cli.Usage("unrecognized arguments: %q", args[1])
+		e := cli.Usage("unrecognized arguments: %q", args[1])
+		e.Fix = s.FixStrayFile(args[1:2])
+		return nil, e
 	}
 	return actions[slices.Index(names, s.Action)], nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -143,6 +142,8 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		known = slices.Concat(own, p.trailing(p.out.Command))
 	}
 	bare := p.Bare[p.out.Command]
+	// Kafka's tools stop at a stray word. Ours read on, so that the error does not blame the options after it.
+	stopsAtWord := beforeCommand || (p.forKafka && !takesArgs && bare.Name == "")
 	var arguments []string
 	for len(p.args) > 0 {
 		word := p.args[0]
@@ -152,7 +153,7 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 			break
 		}
 		if word == separator || !looksLikeOption(word) {
-			if !takesArgs && bare.Name == "" {
+			if stopsAtWord {
 				break
 			}
 			arguments = p.addArguments(arguments, word)
@@ -176,15 +177,13 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		return err
 	}
 	allowsBare := bare.Name != "" && (bare.OnlyWith == "" || p.out.From[bare.OnlyWith] != "")
-	hasBare := allowsBare && len(p.args) == 1 && !p.out.Typed(bare.Name)
-	if hasBare && !p.mayBePartOfSecret(p.args[0]) {
-		if err := p.add(option{long: bare.Name}, p.args[0], "--"+bare.Name); err != nil {
+	if allowsBare && !p.out.Typed(bare.Name) {
+		if err := p.takeBare(bare.Name, known); err != nil {
 			return err
 		}
-		p.args = nil
 	}
 	if !takesArgs && len(p.args) > 0 {
-		return p.leftOver(own, hasBare)
+		return p.leftOver(known)
 	}
 	if missing := p.missing(own); missing != "" {
 		return Usage("%s", missing)
@@ -199,39 +198,6 @@ func (p *parser) addArguments(arguments []string, words ...string) []string {
 		p.out.Action = p.action(p.out.Command, arguments[0])
 	}
 	return arguments
-}
-
-// leftOver returns the error for the words in p.args, which the command does not take. hasBare is set if the only word
-// could have been the value of the option in Grammar.Bare.
-func (p *parser) leftOver(own []option, hasBare bool) *problem.Problem {
-	e := Usage("unrecognized arguments:")
-	e.Fix = p.missing(own) // the word may be a file name that lacks its option
-	if p.secret {
-		quote := AddScram
-		if p.out.Typed(Override) && !p.out.Typed(AddScram) {
-			quote = Override
-		}
-		e.Fix = "put the value of --" + quote + " in single quotes, so that the shell does not split it"
-	}
-	if hasBare {
-		e.Fix += "\nif the argument is the file for --" + p.Bare[p.out.Command].Name + ", check its path"
-	}
-	for _, word := range p.args {
-		e.What += " " + p.shown(word)
-	}
-	return e
-}
-
-// mayBePartOfSecret reports whether a word may be a credential without its option, or the rest of a password that the
-// shell has split. An error about a file by that name would print it.
-func (p *parser) mayBePartOfSecret(word string) bool {
-	takesSecret := p.out.Typed(AddScram) || p.out.Typed(Override)
-	mayBeCredential := takesSecret || strings.ContainsAny(word, "=[]")
-	if !p.secret || !mayBeCredential {
-		return false
-	}
-	_, err := os.Stat(word)
-	return err != nil
 }
 
 // missing returns a message about a required option that is not set, "" if there is none.
