@@ -57,7 +57,7 @@ func (s *session) grammar() *cli.Grammar {
   kstorage format -c server.properties --standalone -t "$(kstorage random-uuid)"
   kstorage start server.properties &
   kfeatures -c server.properties upgrade --release-version 4.4-KIP1262
-  # Or format any node for Kafka:`
+  # Kafka cannot join a cluster at that level. To format any node for Kafka:`
 	if s.ForKafka() { // under that name, the server is Kafka
 		mainJob = ""
 	}
