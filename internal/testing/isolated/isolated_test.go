@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/fstest"
 
 	"kstorage/internal/base/rootdir"
 	"kstorage/internal/config"
@@ -58,6 +59,22 @@ type forbidden struct{ t *testing.T }
 func (f forbidden) Open(name string) (fs.File, error) {
 	f.t.Errorf("the programs look at /%s, which is not hidden", name)
 	return nil, fs.ErrNotExist
+}
+
+// A machine without Kafka looks the same with any root directory, so only its type shows that init has replaced it.
+func TestRootIsReplaced(t *testing.T) {
+	if _, hides := rootdir.FS.(withoutKafka); !hides {
+		t.Errorf("the root directory is a %T, which hides nothing", rootdir.FS)
+	}
+}
+
+func TestFstabIsHidden(t *testing.T) {
+	root := withoutKafka{fstest.MapFS{"etc/fstab": {}, "etc/hosts": {}}}
+	for name, want := range map[string]error{"etc/fstab": fs.ErrNotExist, "etc/hosts": nil} {
+		if _, err := fs.ReadFile(root, name); !errors.Is(err, want) {
+			t.Errorf("reading /%s gives %v, want %v", name, err, want)
+		}
+	}
 }
 
 func TestUsualPlacesAreHidden(t *testing.T) {

@@ -73,6 +73,26 @@ func TestLaterRunComparesStoppedLog(t *testing.T) {
 	}
 }
 
+// A broker that has started again must show its own log, so the next command no longer carries its reading.
+func TestReadingEndsWhenBrokerStarts(t *testing.T) {
+	lost := mustParse(t, printed(printedLost, stopOf3(ledBy3(1, running(3, 80, 1), down(2))).Command))
+	for _, c := range []struct {
+		name    string
+		replica Replica
+		want    int
+	}{
+		{"down", down(3), 1},
+		{"starting", starting(3), 0},
+		{"running", running(3, 80, 1), 0},
+		{"with a failed directory", Replica{Broker: 3, Failed: true}, 0},
+	} {
+		plan := NewPlan([]Partition{ledBy3(1, c.replica, running(2, 100, 1))}, lost)
+		if kept := lost.readings.current(plan); len(kept) != c.want {
+			t.Errorf("%s: %d readings are kept, not %d", c.name, len(kept), c.want)
+		}
+	}
+}
+
 // epochsCluster responds to LookAtEpochs with a partition or an error.
 type epochsCluster struct {
 	racingCluster
