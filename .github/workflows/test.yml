@@ -1,4 +1,4 @@
-# Runs .ci/run after each change. The release workflow calls this one too.
+# Runs the stages of .ci/run side by side after each change. The release workflow calls this one too.
 name: test
 on:
   push:
@@ -9,8 +9,13 @@ permissions:
   contents: read
 jobs:
   test:
+    name: ${{ matrix.stage }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 75 # two slow cores need up to 50
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [lint, tests, new-user, race, simulation, benchmarks, interop, kafka-tests, samba]
     container: # The runner's user is not root. The tests of the examples need root, and must create namespaces.
       image: buildpack-deps:bookworm
       options: --init --privileged
@@ -22,4 +27,4 @@ jobs:
           check-latest: true
           cache: ${{ github.ref_type != 'tag' }} # a release trusts no cache
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.stage }}
