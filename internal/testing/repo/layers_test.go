@@ -155,6 +155,26 @@ func TestPackagesOfCommands(t *testing.T) {
 	}
 }
 
+// TestFilesOfKafkaClasses checks that the map in docs/design.md names only packages and files that exist.
+func TestFilesOfKafkaClasses(t *testing.T) {
+	inRoot(t)
+	_, table, _ := strings.Cut(design(t), "| our package | main files |\n| --- | --- | --- |\n")
+	table, _, found := strings.Cut(table, "\n\n")
+	if !found {
+		t.Fatal("docs/design.md has no map of Kafka's classes")
+	}
+	for row := range strings.Lines(table) {
+		cells := strings.Split(row, "|")
+		pkg := strings.Trim(cells[2], " `")
+		// An empty cell gives one empty name, and so checks the package itself.
+		for file := range strings.SplitSeq(strings.TrimSpace(cells[3]), ", ") {
+			if _, err := os.Stat(pkg + "/" + file); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+}
+
 // docs/design.md lists each module that go.mod requires, and what it is for.
 func TestDependencies(t *testing.T) {
 	inRoot(t)
