@@ -72,8 +72,9 @@ func (c *Core) addVoter(in Received, r *AddVoterRequest) (Code, string) {
 	if !ok {
 		return InvalidRequest, "the voter has no endpoint for listener " + c.cfg.DefaultListener
 	}
-	if !recordable(r.Endpoints) {
-		return InvalidRequest, "a listener name or host of the voter is too long"
+	endpoints := upperCase(r.Endpoints) // which can take more bytes
+	if !recordable(endpoints) {
+		return InvalidRequest, "the endpoints of the voter are too long"
 	}
 	l := c.role.(*leader)
 	if code, message := c.checkChange(l); code != NoError {
@@ -93,7 +94,7 @@ func (c *Core) addVoter(in Received, r *AddVoterRequest) (Code, string) {
 	c.requests.forget(r.Voter.NodeID) // a request to the entry that was just removed
 	c.send(r.Voter.NodeID, at, &ApiVersionsRequest{})
 	l.beginChange(c, in, c.otherVoters())
-	l.change.add, l.change.ackOnAppend = &Voter{Key: r.Voter, Endpoints: upperCase(r.Endpoints)}, !r.AckWhenCommitted
+	l.change.add, l.change.ackOnAppend = &Voter{Key: r.Voter, Endpoints: endpoints}, !r.AckWhenCommitted
 	if r.AckWhenCommitted { // otherwise the node itself is the sender, and cannot fetch before the response
 		l.expectFetch(c, r.Voter)
 	}

@@ -61,6 +61,12 @@ func TestAddVoterChecks(t *testing.T) {
 		{"a listener that no record can have", nil, func(r *AddVoterRequest) {
 			r.Endpoints = append(r.Endpoints, Endpoint{Listener: tooLong})
 		}, InvalidRequest},
+		{"a listener that is too long in upper case", nil, func(r *AddVoterRequest) {
+			r.Endpoints = append(r.Endpoints, Endpoint{Listener: strings.Repeat("ɐ", 11_000)})
+		}, InvalidRequest},
+		{"too many listeners", nil, func(r *AddVoterRequest) {
+			r.Endpoints = append(r.Endpoints, make([]Endpoint, 10_000)...)
+		}, InvalidRequest},
 		{"a listener in lower case", nil, func(r *AddVoterRequest) { r.Endpoints[0].Listener = "controller" }, NoError},
 		{"another add is in progress",
 			func(l *lone) { l.ask(addRequest(4)) }, func(r *AddVoterRequest) { r.Voter.NodeID = 2 }, RequestTimedOut},

@@ -42,9 +42,14 @@ func endpoint(endpoints []Endpoint, listener string) (Endpoint, bool) {
 }
 
 // recordable reports whether these endpoints fit into a voters record. A string that is too long cannot be encoded, and
-// a failed append stops the node.
+// a failed append stops the node. The limit of one string applies to their sum, so that the record fits into a batch.
 func recordable(endpoints []Endpoint) bool {
-	return !slices.ContainsFunc(endpoints, func(e Endpoint) bool { return max(len(e.Listener), len(e.Host)) >= 1<<15 })
+	const framingBytes = 5 // two lengths, the port, and the number of tagged fields
+	sizeBytes := 0
+	for _, e := range endpoints {
+		sizeBytes += len(e.Listener) + len(e.Host) + framingBytes
+	}
+	return sizeBytes < 1<<15
 }
 
 // upperCase converts listener names to upper case, as Kafka does in voters records.
