@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
@@ -14,8 +15,7 @@ import (
 
 // message formats the text of a nullable field, which Kafka's responses leave empty rather than null.
 func message(format string, args ...any) *string {
-	s := fmt.Sprintf(format, args...)
-	return &s
+	return errorcode.Text(fmt.Sprintf(format, args...))
 }
 
 // registerController decides about a ControllerRegistrationRequest (KIP-919): the newest registration counts. The

@@ -27,7 +27,7 @@ func Name(code int16) string {
 	}
 }
 
-// Text returns a message for a response. It truncates one that quotes so much input that clients could not decode it.
+// Text returns a message for a response. It truncates one that quotes so much input that it could not be encoded.
 func Text(message string) *string {
 	text := strings.ToValidUTF8(message[:min(len(message), math.MaxInt16)], "")
 	return &text
@@ -57,7 +57,7 @@ func Response(q kmsg.Request, code int16, message string) kmsg.Response {
 	if wrapper, ok := q.(interface{ Unwrap() kmsg.Request }); ok { // such as a request with its sender
 		q = wrapper.Unwrap()
 	}
-	text := NullIfEmpty(message)
+	text := NullIfEmpty(*Text(message))
 	r := q.ResponseKind()
 	top := reflect.ValueOf(r).Elem()
 	if field := top.FieldByName("ErrorCode"); field.IsValid() {

@@ -54,7 +54,7 @@ func decodeBody(key, version int16, body []byte) (kmsg.Request, error) {
 		return nil, fmt.Errorf("version %d has no tagged field %s", version, field)
 	}
 	if len(body) > maxStringBytes && hasLongString(reflect.ValueOf(q).Elem()) {
-		return nil, fmt.Errorf("a string has more than %d bytes", maxStringBytes)
+		return nil, ErrTooLong
 	}
 	if unknownACL(q) {
 		return nil, errors.New("an ACL has an element of type UNKNOWN")

@@ -70,6 +70,9 @@ func TestDecodeBody(t *testing.T) {
 		q.Version, q.Topics = 7, []kmsg.CreateTopicsRequestTopic{{}, {Topic: name}}
 		return encoded(q)
 	}
+	longest := topic(strings.Repeat("x", 32767))
+	// kmsg encodes no longer string, so the test raises the length's varint and adds a byte.
+	tooLong := bytes.Replace(longest, []byte("\x80\x80\x02x"), []byte("\x81\x80\x02xx"), 1)
 	acls := func(permissions ...kmsg.ACLPermissionType) []byte {
 		q := &kmsg.CreateACLsRequest{Version: 3}
 		for _, p := range permissions {
@@ -106,8 +109,8 @@ func TestDecodeBody(t *testing.T) {
 		{"field sent with its default, bytes behind", 1, 12, append(withDefault, 0), ""},
 		{"bytes behind", 1, 12, append(fetch12[:len(fetch12):len(fetch12)], 0), ""},
 		{"bytes behind nothing", 18, 0, []byte{0}, ""},
-		{"string", 19, 7, topic(strings.Repeat("x", 32767)), ""},
-		{"string too long", 19, 7, topic(strings.Repeat("x", 32768)), "more than 32767 bytes"},
+		{"string", 19, 7, longest, ""},
+		{"string too long", 19, 7, tooLong, "more than 32767 bytes"},
 		{"ACLs", 30, 3, acls(2, 3), ""},
 		{"ACL of type UNKNOWN", 30, 3, acls(2, 0), "UNKNOWN"},
 		{"filter of type UNKNOWN", 31, 3, encoded(&kmsg.DeleteACLsRequest{

@@ -16,7 +16,7 @@ import (
 	"kstorage/internal/kraft/raftrpc"
 )
 
-// Errors of a Client, besides ErrUnsupported and those of the context. They are wrapped, with the address.
+// Errors of a Client, besides ErrUnsupported, ErrTooLong and those of the context. They are wrapped, with the address.
 var (
 	// ErrRefused means that nothing listens at the address.
 	ErrRefused = errors.New("connection refused")

@@ -136,8 +136,15 @@ type Self struct {
 	InstanceID uuid.UUID
 }
 
-// AppendRequest appends a whole frame to dst: the length, the header, and q in its version.
+// ErrTooLong means that a request or response cannot be encoded.
+var ErrTooLong = fmt.Errorf("a string has more than %d bytes", maxStringBytes)
+
+// AppendRequest appends a whole frame to dst: the length, the header, and q in its version. Like kmsg, it returns nil
+// if a string is too long.
 func AppendRequest(dst []byte, q kmsg.Request, self Self, correlationID int32) []byte {
+	if len(self.ClientID) > maxStringBytes {
+		return nil
+	}
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(q.Key()))
@@ -158,7 +165,7 @@ func AppendRequest(dst []byte, q kmsg.Request, self Self, correlationID int32) [
 
 // AppendResponse appends a whole frame to dst: the length, the header, and r in its version. The header is the
 // correlation id and, in flexible versions, an empty list of tagged fields. ApiVersions never has the list, because its
-// reader does not know yet what the server supports.
+// reader does not know yet what the server supports. Like kmsg, AppendResponse returns nil if a string is too long.
 func AppendResponse(dst []byte, r kmsg.Response, correlationID int32) []byte {
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0)
@@ -169,8 +176,11 @@ func AppendResponse(dst []byte, r kmsg.Response, correlationID int32) []byte {
 	return setLength(r.AppendTo(dst), start)
 }
 
-// setLength writes the length of the frame that begins at start and ends with dst.
+// setLength writes the length of the frame that begins at start and ends with dst. nil stays nil.
 func setLength(dst []byte, start int) []byte {
+	if dst == nil {
+		return nil
+	}
 	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-4))
 	return dst
 }

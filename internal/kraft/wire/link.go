@@ -59,11 +59,16 @@ func watchTimeout(timeout time.Duration) watch {
 const requestBytes = 256
 
 // send sends q, in its version. No other request may be in flight. If send returns no error, the reading goroutine
-// later calls done with the response or an error. After either error the connection is unusable. send blocks only if
-// the request does not fit into the socket's buffers.
+// later calls done with the response or an error. After any error but ErrTooLong the connection is unusable. send
+// blocks only if the request does not fit into the socket's buffers.
 func (l *link) send(watch watch, q kmsg.Request, done func(kmsg.Response, error)) error {
 	l.correlationID++
 	e := &exchange{request: q, id: l.correlationID, done: done}
+	// The buffer is not reused: the response may arrive, and the next request begin, before Write returns.
+	frame := AppendRequest(make([]byte, 0, requestBytes), q, l.self, e.id)
+	if frame == nil {
+		return ErrTooLong
+	}
 	l.mu.Lock()
 	if l.err != nil {
 		l.mu.Unlock()
@@ -72,8 +77,7 @@ func (l *link) send(watch watch, q kmsg.Request, done func(kmsg.Response, error)
 	l.inFlight = e
 	e.stop = watch(func(reason error) { l.fail(e, reason) }) // nothing else interrupts a Write
 	l.mu.Unlock()
-	// The buffer is not reused: the response may arrive, and the next request begin, before this Write returns.
-	if _, err := l.conn.Write(AppendRequest(make([]byte, 0, requestBytes), q, l.self, e.id)); err != nil {
+	if _, err := l.conn.Write(frame); err != nil {
 		l.fail(nil, fmt.Errorf("%w: %w", ErrDisconnected, withoutAddresses(err)))
 	}
 	return nil

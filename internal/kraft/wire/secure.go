@@ -202,7 +202,11 @@ func exchangeTokens(conn net.Conn, session sasl.Session, token []byte, self Self
 
 // authStep sends a SASL request and returns the response.
 func authStep(conn net.Conn, q kmsg.Request, self Self) (kmsg.Response, error) {
-	_, err := conn.Write(AppendRequest(nil, q, self, 0))
+	request := AppendRequest(nil, q, self, 0)
+	if request == nil {
+		return nil, ErrTooLong
+	}
+	_, err := conn.Write(request)
 	var frame []byte
 	if err == nil {
 		frame, err = ReadFrame(conn, MaxFrame, nil)

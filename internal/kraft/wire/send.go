@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"log/slog"
 	"slices"
 	"sync"
 	"syscall"
@@ -42,6 +43,11 @@ var pieces = sync.Pool{New: func() any { return new([lastPieceBytes]byte) }}
 // encoded bytes stay in memory meanwhile.
 func (c *connection) send(h RequestHeader, response kmsg.Response) bool {
 	c.responseBuf = AppendResponse(c.responseBuf[:0], response, h.CorrelationID)
+	if c.responseBuf == nil {
+		attrs := c.logAttrs(h, ErrTooLong.Error())
+		c.server.limitedLog.print(slog.LevelWarn, "response cannot be encoded, connection closed", attrs...)
+		return false
+	}
 	var err error
 	if c.payload == nil {
 		err = c.write()

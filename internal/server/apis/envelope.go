@@ -17,19 +17,26 @@ import (
 var inEnvelopes = append(forwarded(), wire.API{Key: int16(kmsg.AllocateProducerIDs)})
 
 // Envelope wraps a client's request for the active controller, with the client's principal and address (KIP-590).
+// A part that cannot be encoded stays empty, so that the controller refuses the Envelope.
 func Envelope(r *wire.Request) *kmsg.EnvelopeRequest {
 	self := wire.Self{ClientID: errorcode.EmptyIfNull(r.Header.ClientID), InstanceID: r.Header.ClientInstanceID}
 	from := clientOf(r, nil, Cluster{}).identity
 	principal := kmsg.DefaultPrincipalData{Type: from.Principal.Type, Name: from.Principal.Name}
 	q := kmsg.NewPtrEnvelopeRequest()
-	q.RequestData = wire.AppendRequest(nil, r.Body, self, r.Header.CorrelationID)[lengthBytes:]
+	q.RequestData = withoutLength(wire.AppendRequest(nil, r.Body, self, r.Header.CorrelationID))
 	q.RequestPrincipal = principal.AppendTo(nil)
 	q.ClientHostAddress = from.Address.AsSlice()
 	return q
 }
 
-// lengthBytes is the size of a frame's length field, which the data in an Envelope does not have.
-const lengthBytes = 4
+// withoutLength removes a frame's length field, which the data in an Envelope does not have. nil stays nil.
+func withoutLength(frame []byte) []byte {
+	const lengthBytes = 4
+	if frame == nil {
+		return nil
+	}
+	return frame[lengthBytes:]
+}
 
 // envelope handles the request that a broker forwards for its client. As in Kafka, a malformed request causes an error
 // in the Envelope response.
@@ -50,7 +57,11 @@ func (c *Controller) envelope(ctx context.Context, r *wire.Request, q *kmsg.Enve
 		resp.ErrorCode = kerr.NotController.Code
 		return resp
 	}
-	resp.ResponseData = wire.AppendResponse(nil, response, forwarded.Header.CorrelationID)[lengthBytes:]
+	resp.ResponseData = withoutLength(wire.AppendResponse(nil, response, forwarded.Header.CorrelationID))
+	if resp.ResponseData == nil { // the connection stays open, because all of the broker's clients share it
+		resp.ErrorCode = kerr.UnknownServerError.Code
+		r.Forwarded.Error = "response cannot be encoded: " + wire.ErrTooLong.Error()
+	}
 	return resp
 }
 

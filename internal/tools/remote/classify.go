@@ -70,6 +70,10 @@ func Classify(err error) *Failure {
 	if errors.Is(err, wire.ErrUnsupported) {
 		return classifyUnsupported(err)
 	}
+	if errors.Is(err, wire.ErrTooLong) {
+		reason := "the request was not sent: " + wire.ErrTooLong.Error()
+		return &Failure{Cause: Other, Reason: reason, Unsent: true, Final: true, Err: err}
+	}
 	return classifyLost(err)
 }
 

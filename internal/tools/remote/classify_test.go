@@ -66,6 +66,8 @@ func TestReasonOfProtocolErrors(t *testing.T) {
 		"corrupt response: 1 bytes": fmt.Errorf("c1:1: %w: %w", wire.ErrHandshake, corrupt),
 		"no Fetch":                  fmt.Errorf("c1:1: %w", wire.UnsupportedError{Reason: "no Fetch"}),
 		tooOld.Error():              tooOld,
+
+		"the request was not sent: a string has more than 32767 bytes": fmt.Errorf("c1:1: %w", wire.ErrTooLong),
 	} {
 		if f := Classify(err); f.Reason != want || !f.Final {
 			t.Errorf("%v: %+v", err, *f)
