@@ -45,6 +45,7 @@ func (s *session) formatAuto(
 		Waits:              s.noteWait,
 	})
 	if err != nil {
+		s.WarnAll(r.Warnings)
 		return s.explain(err)
 	}
 	s.WarnAll(r.Plan.Warnings)

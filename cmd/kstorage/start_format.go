@@ -100,6 +100,9 @@ func (s *session) startAuto(
 			log.Info("Waiting to format the node", "for", p.What, "found", p.Where, "fix", p.Fix)
 		},
 	})
+	if err != nil {
+		logWarnings(log, r.Warnings)
+	}
 	if errors.Is(err, context.Canceled) {
 		return err
 	}

@@ -388,7 +388,7 @@ func (c *Copy) setVoters(recovered raft.Recovered) {
 // checkDirectoryID compares the id of a formatted directory with what its log says.
 func (c *Copy) checkDirectoryID(d metaprops.Dir) {
 	_, voters := c.Recovered.Quorum()
-	if p := LostVote(d, voters); p != nil {
+	if p := LostVote(d, nil, voters); p != nil {
 		c.Problems = append(c.Problems, p)
 	}
 	if c.Image == nil {

@@ -46,7 +46,8 @@ func VoterDirectoryID(voters []raft.Voter, nodeID int32) uuid.UUID {
 
 // LostVote reports a metadata directory that lacks the directory id under which the voters in its log have the node.
 // Such a node runs as an observer. The result is nil if the node has that id, or if the voters have none for it.
-func LostVote(d metaprops.Dir, voters []raft.Voter) *problem.Problem {
+// all has the directories of the node, as far as the caller knows them.
+func LostVote(d metaprops.Dir, all []metaprops.Dir, voters []raft.Voter) *problem.Problem {
 	own := d.Properties
 	voter := VoterDirectoryID(voters, own.NodeID)
 	if voter == uuid.Nil || voter == uuid.UUID(own.DirectoryID) {
@@ -57,14 +58,29 @@ func LostVote(d metaprops.Dir, voters []raft.Voter) *problem.Problem {
 		has = "directory.id=" + own.DirectoryID.String()
 	}
 	// A new disk must not take the old id: its log may lack records that the old disk has acknowledged.
+	fix := fmt.Sprintf("if the file was written by hand, the node has voted with this disk, and no other directory has "+
+		"that id, set directory.id=%s\n"+
+		"if the log was moved here, stop the node, move the log back, and set metadata.log.dir to that directory\n"+
+		"if the disk is new, do not use that id, but replace the voter: see docs/replace-a-disk.md", kafkaid.String(voter))
+	if home, found := directoryWithID(all, voter); found {
+		fix = fixMovedVoterLog(d.Path, home.Path, voters, "replace the voter: see docs/replace-a-disk.md")
+	}
 	return &problem.Problem{
 		What: fmt.Sprintf("node %d can neither vote nor lead: its metadata log has this voter with directory id %s",
 			own.NodeID, kafkaid.String(voter)),
 		Where: d.File() + " has " + has,
-		Fix: fmt.Sprintf("if the file was written by hand, and the node has voted with this disk, set directory.id=%s\n"+
-			"if the disk is new, do not use that id, but replace the voter: see docs/replace-a-disk.md",
-			kafkaid.String(voter)),
+		Fix:   fix,
 	}
+}
+
+// directoryWithID returns the formatted directory that has an id. No directory has uuid.Nil.
+func directoryWithID(dirs []metaprops.Dir, id uuid.UUID) (dir metaprops.Dir, found bool) {
+	for _, d := range dirs {
+		if id != uuid.Nil && d.State == metaprops.Formatted && uuid.UUID(d.Properties.DirectoryID) == id {
+			return d, true
+		}
+	}
+	return metaprops.Dir{}, false
 }
 
 // CopiedDisk reports a data directory whose id another broker has registered, or returns nil. While that

@@ -22,7 +22,13 @@ import (
 // whole file, as far as the node's own files show it. A cluster id from an option or from the network could be that of
 // another cluster, in which a broker would give up its partitions.
 func FixLostProperties(fsys disk.FS, e metaprops.Ensemble, dir string, nodeID int32) string {
-	return readTraces(fsys, e, dir, nodeID).fix()
+	t := readTraces(fsys, e, dir, nodeID)
+	if _, wasMoved := t.formerDirectory(); wasMoved {
+		if p := MisplacedLog(fsys, e, nodeID); p != nil { // the voter's id must not go to a copy that may be outdated
+			return p.Fix
+		}
+	}
+	return t.fix()
 }
 
 // traces is what a node's files show about a directory without meta.properties. What cannot be read is left out, and
@@ -34,6 +40,7 @@ type traces struct {
 
 	marker     *metaprops.Properties // nil if the directory has none
 	partitions []string              // in the directory
+	hasLog     bool                  // the directory has a metadata log
 	voter      uuid.UUID             // the node's id among the voters of a log in this directory, or uuid.Nil
 	image      *metadata.Image       // of the node's log; nil if it is unknown
 }
@@ -47,6 +54,7 @@ func readTraces(fsys disk.FS, e metaprops.Ensemble, dir string, nodeID int32) tr
 	logDir := e.MetadataDir
 	if files, err := List(fsys, disk.Join(dir, checkpoint.MetadataDir)); err == nil {
 		logDir = dir
+		t.hasLog = true
 		t.voter = VoterDirectoryID(NewestVoters(fsys, files), nodeID)
 	}
 	o, err := loadOutline(readOnlyFS{FS: fsys}, disk.Join(logDir, checkpoint.MetadataDir))
@@ -60,6 +68,12 @@ func (t traces) fix() string {
 	if t.marker != nil && t.marker.NodeID != t.nodeID {
 		return fmt.Sprintf("mount the disk of node %d, or give it an empty directory: %s shows that this one is node %d's",
 			t.nodeID, disk.Join(t.dir.Path, logdir.MarkerName), t.marker.NodeID)
+	}
+	if former, wasMoved := t.formerDirectory(); wasMoved {
+		// Without -n, a late paste would replace the voter's id with the new id of the former directory.
+		return fmt.Sprintf("if the log was moved from %s, the voter's directory id must move with it. "+
+			"While the node is stopped, run:\n%v\nthen format again, with --auto or --ignore-formatted",
+			former.Path, move(former.File(), t.dir.Path))
 	}
 	p := metaprops.Properties{
 		Version:     metaprops.V1,
@@ -79,9 +93,20 @@ func (t traces) fix() string {
 	if p.ClusterID == "" {
 		lines = append(lines, "complete the last line from another node of the cluster in which this directory was used")
 	}
+	if t.hasLog && len(t.partitions) == 0 {
+		lines = append(lines, "also write these lines if you have moved the node's metadata log here")
+	}
 	lines = append(lines,
 		"only if this node is new, or the directory is a copy of another node's, give the node an empty directory")
 	return strings.Join(lines, "\n")
+}
+
+// formerDirectory returns the directory that has the voter id of the log, unless the log's own directory had an id.
+func (t traces) formerDirectory() (dir metaprops.Dir, found bool) {
+	if t.directoryID() != uuid.Nil {
+		return metaprops.Dir{}, false
+	}
+	return directoryWithID(t.dirs.Dirs, t.voter)
 }
 
 func (t traces) clusterID() string {
@@ -103,17 +128,11 @@ func (t traces) directoryID() uuid.UUID {
 		marked = uuid.UUID(t.marker.DirectoryID)
 	}
 	for _, id := range []uuid.UUID{marked, t.registeredID(), t.voter} {
-		if id != uuid.Nil && !t.isOfOtherDirectory(id) {
+		if _, isTaken := directoryWithID(t.dirs.Dirs, id); id != uuid.Nil && !isTaken {
 			return id
 		}
 	}
 	return uuid.Nil
-}
-
-func (t traces) isOfOtherDirectory(id uuid.UUID) bool {
-	return slices.ContainsFunc(t.dirs.In(metaprops.Formatted), func(d metaprops.Dir) bool {
-		return uuid.UUID(d.Properties.DirectoryID) == id
-	})
 }
 
 // registeredID returns the id in the broker's registration that fits the partitions in the directory, or uuid.Nil. It

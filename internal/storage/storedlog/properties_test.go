@@ -136,9 +136,19 @@ func TestLostVote(t *testing.T) {
 		{"an observer without an id", 3, uuid.Nil, false},
 		{"an observer with the id of a voter", 3, diskA, false},
 	} {
-		if p := LostVote(formattedDir("/d", c.nodeID, c.id), voters); (p != nil) != c.lost {
+		if p := LostVote(formattedDir("/d", c.nodeID, c.id), nil, voters); (p != nil) != c.lost {
 			t.Errorf("%s: got %v", c.reason, p)
 		}
+	}
+}
+
+func TestLostVoteAdvisesNoIDOfAnotherDirectory(t *testing.T) {
+	voters := []raft.Voter{{Key: raft.ReplicaKey{NodeID: 1, DirectoryID: diskA}}, {Key: raft.ReplicaKey{NodeID: 2}}}
+	dirs := []metaprops.Dir{formattedDir("/new disk", 1, diskB), formattedDir("-old", 1, diskA)}
+	want := regexp.MustCompile(`^if the node has fetched this log anew, replace the voter.*\n` +
+		`if the log was moved from -old.*\nmv -n '/new disk/__cluster_metadata-0' \./-old/$`)
+	if fix := LostVote(dirs[0], dirs, voters).Fix; !want.MatchString(fix) {
+		t.Error(fix)
 	}
 }
 

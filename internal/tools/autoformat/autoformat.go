@@ -14,6 +14,7 @@
 //
 //	guard                                     evidence                             file
 //	no volume is missing                      fstab and mountinfo                  mounts.go
+//	Kafka will load each replica              its directories and the metadata     layout.go
 //	a formatted broker has its replicas       its directories and its own log      lostdata.go
 //	no other cluster is alive                 the callers of the listener          listener.go, rendezvous
 //	the node id is free                       the fetches that the leader sees     inspect.go
@@ -104,7 +105,7 @@ const (
 	Waiting      Outcome = "waiting"   // only in a dry run
 )
 
-// Result describes a successful run.
+// Result describes a run. After a failure it has only Warnings, which may name the cause.
 type Result struct {
 	Outcome  Outcome
 	Plan     *format.Plan     // applied, except in a dry run; it formats nothing if the outcome is Waiting
@@ -136,7 +137,13 @@ type node struct {
 func Run(ctx context.Context, o Options) (Result, error) {
 	n := &node{Options: o, dirs: readDirectories(o.Config), store: store{o.Config.MetadataLogDir}}
 	n.voters, n.self = o.Config.InitialVoters(o.Format.LocalHostName)
-	warnings, err := checkMounts(o.Root, n.dirs)
+	result, err := n.checkAndFormat(ctx)
+	result.Warnings = append(n.warnings, result.Warnings...)
+	return result, err
+}
+
+func (n *node) checkAndFormat(ctx context.Context) (Result, error) {
+	warnings, err := checkMounts(n.Root, n.dirs)
 	if err != nil {
 		return Result{}, err
 	}
@@ -144,6 +151,9 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	n.migration = storedlog.ReadMigration(disk.OS, n.dirs.Ensemble)
 	if p := n.migration.Refusal(); p != nil {
 		return Result{}, p
+	}
+	if p := storedlog.MisplacedLog(disk.OS, n.dirs.Ensemble, n.Config.NodeID); p != nil {
+		return Result{}, n.dirs.keepingPartitions(p)
 	}
 	n.meeting, err = n.planMeeting()
 	if err != nil {
@@ -154,7 +164,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if n.dirs.metadata().State == metaprops.Formatted {
 		run = (&formattedNode{n}).run
 	}
-	result, err := run(ctx, n.store.load(o.Config.NodeID))
+	result, err := run(ctx, n.store.load(n.Config.NodeID))
 	if p, ok := err.(*problem.Problem); ok {
 		return Result{}, n.withRollback(p)
 	}
@@ -164,7 +174,6 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if result.Waits != nil {
 		result.Waits = n.withRollback(result.Waits)
 	}
-	result.Warnings = append(n.warnings, result.Warnings...)
 	return result, nil
 }
 
@@ -181,8 +190,10 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 		return Result{}, err
 	}
 	n.required = n.requiredCluster()
-	if err := n.dirs.checkEmpty(n.required != ""); err != nil {
-		return Result{}, err
+	if n.required == "" {
+		if err := n.dirs.refusePartitions(); err != nil {
+			return Result{}, err
+		}
 	}
 	if n.store.interrupted(state, n.Format.StaticVoters) {
 		state.Formatted = false

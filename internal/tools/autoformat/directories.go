@@ -3,7 +3,6 @@ package autoformat
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
@@ -34,7 +33,9 @@ type content struct {
 	entries evidence.Value[[]fs.DirEntry] // of the directory
 	log     evidence.Value[[]fs.DirEntry] // of its metadata log
 
-	partitions []string // among entries, if those are known
+	// The partitions among entries, if those are known, sorted. Kafka loads them only from log.dirs.
+	partitions []string // if forData
+	unloaded   []string // otherwise; they count as no replica, and only show that a broker has run
 
 	held           evidence.Value[offsetCheckpoint] // highWatermarksName
 	recoveryPoints evidence.Value[offsetCheckpoint] // recoveryPointsName
@@ -50,7 +51,12 @@ func readDirectories(conf *config.Config) directories {
 		c := content{forData: slices.Contains(conf.LogDirs, dir.Path)}
 		c.entries, _ = list(dir.Path)
 		entries, _ := c.entries.Get()
-		c.partitions = logdir.PartitionsAmong(disk.OS, dir.Path, entries)
+		partitions := logdir.PartitionsAmong(disk.OS, dir.Path, entries)
+		if c.forData {
+			c.partitions = partitions
+		} else {
+			c.unloaded = partitions
+		}
 		c.log, c.logErr = list(disk.Join(dir.Path, checkpoint.MetadataDir))
 		c.held, c.heldErr = readOffsetCheckpoint(disk.Join(dir.Path, highWatermarksName))
 		c.recoveryPoints, _ = readOffsetCheckpoint(disk.Join(dir.Path, recoveryPointsName))
@@ -108,6 +114,8 @@ func (d directories) metadata() metaprops.Dir {
 	return d.Dirs[slices.IndexFunc(d.Dirs, func(dir metaprops.Dir) bool { return dir.Path == d.MetadataDir })]
 }
 
+func (d directories) metadataID() uuid.UUID { return uuid.UUID(d.metadata().Properties.DirectoryID) }
+
 // usable returns the directories that are formatted, and that can be read.
 func (d directories) usable() []metaprops.Dir {
 	return slices.DeleteFunc(d.In(metaprops.Formatted), func(dir metaprops.Dir) bool {
@@ -120,10 +128,10 @@ func (d directories) failedDisks() int {
 	return len(d.Dirs) - len(d.usable()) - len(d.In(metaprops.Empty))
 }
 
-// hasID reports whether a usable directory has this id.
+// hasID reports whether a usable directory of log.dirs has this id.
 func (d directories) hasID(id uuid.UUID) bool {
 	return slices.ContainsFunc(d.usable(), func(dir metaprops.Dir) bool {
-		return uuid.UUID(dir.Properties.DirectoryID) == id
+		return uuid.UUID(dir.Properties.DirectoryID) == id && d.contents[dir.Path].forData
 	})
 }
 
@@ -138,7 +146,7 @@ func (d directories) lacksDisk(ids []uuid.UUID) bool {
 	return len(absent) > d.failedDisks()
 }
 
-// partitions returns the names of the partitions that the node is known to have.
+// partitions returns the names of the partitions that log.dirs is known to have.
 func (d directories) partitions() map[string]bool {
 	kept := map[string]bool{}
 	for _, c := range d.contents {
@@ -149,22 +157,9 @@ func (d directories) partitions() map[string]bool {
 	return kept
 }
 
-// checkEmpty checks a node whose metadata directory is not formatted.
-func (d directories) checkEmpty(knowsCluster bool) error {
-	for _, dir := range d.In(metaprops.Formatted) {
-		// A log on a failed disk is as lost as one on a missing disk, and the guards for a join cover both.
-		if d.contents[dir.Path].hasLog().IsYes() {
-			log := disk.Join(dir.Path, checkpoint.MetadataDir)
-			return &problem.Problem{
-				What: fmt.Sprintf("the metadata log is in %s, but the metadata directory is %s", log, d.MetadataDir),
-				Fix:  "set metadata.log.dir to " + dir.Path,
-			}
-		}
-	}
-	if knowsCluster {
-		return nil
-	}
-	return d.refusePartitions()
+// hasTopicData reports whether any directory is known to have a partition, even one that Kafka does not load.
+func (d directories) hasTopicData() bool {
+	return len(d.partitions()) > 0 || len(d.contents[d.MetadataDir].unloaded) > 0
 }
 
 // refusePartitions refuses unformatted directories with topic data. The data may be of another cluster than the one
@@ -172,7 +167,8 @@ func (d directories) checkEmpty(knowsCluster bool) error {
 func (d directories) refusePartitions() error {
 	for _, dir := range d.In(metaprops.Empty) {
 		// format.New does not format a directory that it cannot list, and says why.
-		if partitions := d.contents[dir.Path].partitions; len(partitions) > 0 {
+		c := d.contents[dir.Path]
+		if partitions := slices.Concat(c.partitions, c.unloaded); len(partitions) > 0 {
 			return &problem.Problem{
 				What:  dir.Path + " has partitions, but no meta.properties that names their cluster",
 				Where: disk.Join(dir.Path, partitions[0]),
@@ -211,6 +207,9 @@ func (d directories) oldClusterFile(proposed bool) string {
 // checkLog refuses a formatted controller whose metadata log was deleted. Kafka would vote without the records, or,
 // alone, bootstrap an empty cluster under the old id. marker is from logdir.MarkerEvidence.
 func (d directories) checkLog(alone bool, marker string) error {
+	if d.Verify(metaprops.Expect{NodeID: d.nodeID}) != nil {
+		return nil // format.New refuses a directory of another node, which may be in place of the one with the log
+	}
 	own := d.metadata()
 	c := d.contents[own.Path]
 	hasLog := c.hasLog()
@@ -222,7 +221,7 @@ func (d directories) checkLog(alone bool, marker string) error {
 	}
 	// A controller that is formatted for Kafka before 4.4 has no log until its first start.
 	forOlderKafka := has(c.entries, named(checkpoint.BootstrapName)).IsYes() && !logdir.HasBootstrapCopy(disk.OS, own.Path)
-	onlyCopyLost := alone && len(d.partitions()) > 0
+	onlyCopyLost := alone && d.hasTopicData()
 	if forOlderKafka && marker == "" && !onlyCopyLost {
 		return nil
 	}

@@ -34,7 +34,9 @@ func (n *formattedNode) run(ctx context.Context, state rendezvous.State) (Result
 	}
 	if n.Config.IsController {
 		voters := readVoters(n.dirs.MetadataDir)
-		n.warnOfLostVote(voters)
+		if err := n.checkVote(voters); err != nil {
+			return Result{}, err
+		}
 		if n.self != "" {
 			n.warnOfUnlistedVoters(voters)
 		}

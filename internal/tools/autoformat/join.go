@@ -35,6 +35,9 @@ func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
 	if n.loss == nil { // a formatted broker has warned of its own log
 		n.warnOfSkipped("the leader's metadata log", view.skipped)
 	}
+	if n.Config.IsBroker {
+		n.warnOfLayout(image.ViewOf(n.Config.NodeID))
+	}
 	n.warnOfOtherDisk(image.ViewOf(n.Config.NodeID))
 	if n.Config.IsBroker && !n.AcceptLostReplicas {
 		n.warnOfOfflinePartitions(image)

@@ -1,6 +1,7 @@
 package autoformat
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -23,22 +24,32 @@ type loss struct {
 	hasRecords  evidence.Fact // in that log
 	missing     []replica     // the lost replicas that have others, if that log shows them
 
+	fixLayout string // the ways out if that log shows replicas outside log.dirs, or ""
+
 	corrupt bool // records of that log are lost, so it shows nothing
 	tooNew  bool // this release has skipped records of it that may show more
 }
 
-func newLoss(hasReplicas evidence.Fact, log ownLog) *loss {
-	return &loss{
+func newLoss(hasReplicas evidence.Fact, d directories, log ownLog) *loss {
+	l := &loss{
 		hasReplicas: hasReplicas,
 		hasLog:      log.exists,
 		hasRecords:  log.hasRecords(),
 		corrupt:     log.hasLostRecords(),
 		tooNew:      log.skipped.Replicas,
 	}
+	if view, isCurrent := log.current(); isCurrent && hasReplicas.IsNo() {
+		l.missing = slices.DeleteFunc(replicasNotIn(view, d.partitions()), replica.isOnlyOne)
+		l.fixLayout = d.fixMisplaced(view)
+	}
+	return l
 }
 
 // verb completes a sentence about the broker.
 func (l *loss) verb() string {
+	if l.fixLayout != "" {
+		return "has replicas outside log.dirs"
+	}
 	if l.hasReplicas.IsNo() {
 		return "has lost replicas"
 	}
@@ -75,15 +86,12 @@ func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 		if err := n.dirs.refuseForbidden(); err != nil {
 			return Result{}, err
 		}
-		n.loss = newLoss(hasReplicas, log)
-		if current, isCurrent := log.current(); isCurrent && hasReplicas.IsNo() {
-			missing := replicasNotIn(current, n.dirs.partitions())
-			n.loss.missing = slices.DeleteFunc(missing, replica.isOnlyOne)
-		}
+		n.loss = newLoss(hasReplicas, n.dirs, log)
 		return n.askLeader(ctx)
 	}
 	view, known = log.current()
 	if known {
+		n.warnOfLayout(view)
 		n.warnOfOtherDisk(view)
 	}
 	// A log without the broker's registration is newer than its last shutdown, and cannot show a lost replica.
@@ -99,7 +107,7 @@ func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 		}
 		return n.finishFormatted()
 	}
-	return n.accept(newLoss(hasReplicas, log))
+	return n.accept(newLoss(hasReplicas, n.dirs, log))
 }
 
 func (n *formattedNode) finishFormatted() (Result, error) {
@@ -112,19 +120,22 @@ func (n *formattedNode) finishFormatted() (Result, error) {
 
 func (n *formattedNode) askLeader(ctx context.Context) (Result, error) {
 	what := fmt.Sprintf("broker %d %s, and as their leader it would truncate the others", n.Config.NodeID, n.loss.verb())
+	if n.loss.fixLayout != "" { // these may have no other replica
+		what = fmt.Sprintf("broker %d %s, and would lead them with empty logs", n.Config.NodeID, n.loss.verb())
+	}
 	isNeeded := n.Config.IsController && n.quorumNeedsNode(readVoters(n.dirs.MetadataDir)).IsYes()
 	switch {
 	case isNeeded && !n.seesOtherLeader(ctx): // a recovery may have changed the voters since the node has stopped
 		return Result{}, &problem.Problem{
 			What:  what,
 			Where: "the quorum cannot elect other leaders without this node",
-			Fix:   n.fixLostData(),
+			Fix:   cmp.Or(n.loss.fixLayout, n.fixLostData()),
 		}
 	case len(n.peers()) == 0:
 		return Result{}, &problem.Problem{
 			What:  what,
 			Where: "the node knows no other controller that could elect leaders",
-			Fix:   "if the cluster has other controllers, add them to controller.quorum.bootstrap.servers\n" + n.fixLostData(),
+			Fix:   n.fixNoQuorum("if the cluster has other controllers, add them to controller.quorum.bootstrap.servers"),
 		}
 	}
 	if _, err := n.connector(); err != nil {
@@ -141,11 +152,12 @@ func (n *formattedNode) cannotAsk(cause error) error {
 	if n.Config.IsController {
 		condition += ", and all other voters must be up and caught up"
 	}
+	fix := "check that the disks are mounted, and correct that setting if it is wrong\n" +
+		"if it works only in Java, check the cluster yourself: " + condition + ". Only then run: " + n.acceptCommand()
 	return &problem.Problem{
 		What:  fmt.Sprintf("broker %d %s, and cannot ask the leader whether it may start", n.Config.NodeID, n.loss.verb()),
 		Where: problem.All(cause)[0].Error(),
-		Fix: "check that the disks are mounted, and correct that setting if it is wrong\n" +
-			"if it works only in Java, check the cluster yourself: " + condition + ". Only then run: " + n.acceptCommand(),
+		Fix:   cmp.Or(n.loss.fixLayout, fix),
 	}
 }
 
@@ -161,6 +173,11 @@ func (n *formattedNode) quorumNeedsNode(stored evidence.Value[[]raft.Voter]) evi
 		return evidence.Is(len(n.Config.QuorumVoters) < fewest)
 	}
 	return evidence.Unknown("%s", stored.Reason())
+}
+
+// fixNoQuorum adds to the step that would give the broker a leader to ask. Misplaced replicas need no leader.
+func (n *node) fixNoQuorum(step string) string {
+	return cmp.Or(n.loss.fixLayout, step+"\n"+n.fixLostData())
 }
 
 // fixLostData is for a broker with lost replicas that finds no quorum.
@@ -199,7 +216,7 @@ func (n *node) fixWithoutLeader() string {
 }
 
 // hasReplicas finds out whether a formatted broker can start without creating an empty replica in place of a lost one.
-// It leaves out the partitions without another replica, for which waiting would save nothing.
+// It leaves out the lost partitions without another replica, for which waiting would save nothing.
 func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
 	if log.exists.IsNo() && d.brokerHasRun().IsNo() {
 		return evidence.Yes()
@@ -215,6 +232,9 @@ func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
 	}
 	if log.skipped.Partitions {
 		return d.hasListedPartitions(view)
+	}
+	if len(d.misplacedReplicas(view)) > 0 {
+		return evidence.No()
 	}
 	kept := d.partitions()
 	missing := slices.DeleteFunc(replicasNotIn(view, kept), replica.isOnlyOne)
@@ -285,12 +305,12 @@ func unknownPartition(view metadata.BrokerView, kept map[string]bool) string {
 
 // brokerHasRun looks for the files that a Kafka broker leaves in each of its data directories.
 func (d directories) brokerHasRun() evidence.Fact {
+	if d.hasTopicData() {
+		return evidence.Yes()
+	}
 	result := evidence.Unknown("none of the data directories is formatted")
 	for _, dir := range d.Dirs {
 		c := d.contents[dir.Path]
-		if len(c.partitions) > 0 {
-			return evidence.Yes()
-		}
 		traces := has(c.entries, isOfBroker)
 		if !traces.IsNo() {
 			return traces

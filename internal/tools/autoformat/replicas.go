@@ -9,7 +9,6 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
-	"kstorage/metaprops"
 )
 
 // shown is how many partitions or callers a message names.
@@ -54,20 +53,26 @@ func abbreviate(replicas []replica) string {
 // endangeredReplicas returns the lost replicas that the broker could lead. It would then make the other replicas
 // truncate their logs.
 func (n *joiningNode) endangeredReplicas(image *metadata.Image) (endangered []replica) {
-	id := n.Config.NodeID
-	for _, r := range missingReplicas(image, id, n.dirs.partitions()) {
-		isUnclean := func() bool { return !electsUncleanly(image, r.topic, n.Config).IsNo() }
-		if couldLead(&r.Partition, id, isUnclean) {
+	for _, r := range missingReplicas(image, n.Config.NodeID, n.dirs.partitions()) {
+		if n.isEndangered(image, r) {
 			endangered = append(endangered, r)
 		}
 	}
 	return endangered
 }
 
+func (n *joiningNode) isEndangered(image *metadata.Image, r replica) bool {
+	isUnclean := func() bool { return !electsUncleanly(image, r.topic, n.Config).IsNo() }
+	return couldLead(&r.Partition, n.Config.NodeID, isUnclean)
+}
+
 // judgeReplicas returns what a broker must wait for, or nil.
 func (n *joiningNode) judgeReplicas(view clusterView) *problem.Problem {
 	image := view.metadata.Image
 	id := n.Config.NodeID
+	if p := n.judgeMisplaced(image); p != nil {
+		return p
+	}
 	endangered := n.endangeredReplicas(image)
 	if endangered == nil {
 		return nil
@@ -101,22 +106,20 @@ func isEligibleWithoutData(image *metadata.Image, broker int32, kept map[string]
 // unmounted.
 func (n *node) warnOfOtherDisk(view metadata.BrokerView) {
 	id := n.Config.NodeID
-	b := view.Registration()
-	if b == nil {
+	if view.Registration() == nil {
 		return
 	}
-	lost := slices.DeleteFunc(replicasNotIn(view, n.dirs.partitions()), func(r replica) bool {
-		return !r.isOnlyOne() || r.NeverLed()
-	})
-	wholeNodeIsNew := len(n.dirs.In(metaprops.Formatted)) == 0 // an old registration has no directory ids
-	otherDisk := wholeNodeIsNew || n.dirs.lacksDisk(b.LogDirs)
+	lost := n.dirs.lostReplicas(view)
+	otherDisk := n.dirs.lacksUnexplainedDisk(view, lost)
+	lost = slices.DeleteFunc(lost, func(r replica) bool { return !r.isOnlyOne() || r.NeverLed() })
+	hasExisted := !n.dirs.hasHeld(lost).IsNo() || slices.ContainsFunc(lost, n.dirs.hasUnloaded)
 	switch {
 	case otherDisk && len(lost) > 0:
 		n.warn("the cluster knows broker %d with another disk, which had the only replica of %s. These partitions start "+
 			"empty. If that disk is not lost, mount it instead", id, abbreviate(lost))
 	case otherDisk:
 		n.warn("the cluster knows broker %d with another disk. If that disk is still in use, mount it instead", id)
-	case len(lost) > 0 && n.dirs.failedDisks() == 0 && !n.dirs.hasHeld(lost).IsNo():
+	case len(lost) > 0 && n.dirs.failedDisks() == 0 && hasExisted:
 		n.warn("broker %d has lost the only replica of %s. These partitions start empty", id, abbreviate(lost))
 	}
 }

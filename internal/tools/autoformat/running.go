@@ -38,7 +38,7 @@ func (n *formattedNode) addBesideServer(locked *format.DirError) (Result, error)
 	if n.Config.IsBroker {
 		dirs, log := readBroker(n.dirs, n.Config.NodeID)
 		if hasReplicas := dirs.hasReplicas(log, n.Config.NodeID); !hasReplicas.IsYes() {
-			return Result{}, n.mustStopFirst(newLoss(hasReplicas, log), locked)
+			return Result{}, n.mustStopFirst(newLoss(hasReplicas, dirs, log), locked)
 		}
 	}
 	return n.addDirectories()

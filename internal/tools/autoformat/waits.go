@@ -36,7 +36,7 @@ func (w *waitReporter) report(reason *problem.Problem) {
 
 func (n *node) fixNoLeader() string {
 	if n.loss != nil {
-		return "start the other controllers\n" + n.fixLostData()
+		return n.fixNoQuorum("start the other controllers")
 	}
 	return "start the other controllers; if a majority has lost its disks, see docs/disaster-recovery.md"
 }

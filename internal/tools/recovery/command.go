@@ -77,6 +77,9 @@ func (c *Command) Run(ctx context.Context) (*Result, error) {
 	if p := storedlog.ReadMigration(disk.OS, dirs).Refusal(); p != nil {
 		return nil, p
 	}
+	if p := storedlog.MisplacedLog(disk.OS, dirs, c.Config.NodeID); p != nil { // the recovery would miss that log
+		return nil, p
+	}
 	c.prober = autoformat.NewProber(c.Config)
 	if metaprops.Load(nil, c.Config.MetadataLogDir, nil).Dirs[0].State == metaprops.Empty {
 		return c.runEmpty(ctx)

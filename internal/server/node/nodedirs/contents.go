@@ -14,7 +14,6 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/storage/logdir"
-	"kstorage/internal/storage/raftlog"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
@@ -65,13 +64,6 @@ func (st *Storage) checkContents() error {
 		}
 		c := &d.contents
 		switch {
-		case c.metadata != "" && !d.isMetadata:
-			errs = append(errs, &problem.Problem{
-				What: fmt.Sprintf("the metadata log is in %s, but the metadata directory is %s",
-					c.metadata, st.config.MetadataDir),
-				Where: st.config.File,
-				Fix:   st.fixMisplacedLog(d),
-			})
 		case d.State != metaprops.Formatted: // chooseMissing reports its contents
 		case c.topics != "":
 			errs = append(errs, &problem.Problem{
@@ -87,33 +79,25 @@ func (st *Storage) checkContents() error {
 			})
 		}
 	}
+	if p := storedlog.MisplacedLog(st.fs, st.usable(), st.config.NodeID); p != nil {
+		p.Where = st.config.File
+		errs = append(errs, p)
+	}
 	if len(lost) > 0 {
 		st.log.Info("Ignoring lost+found; Apache Kafka refuses to start with it", "dirs", strings.Join(lost, ", "))
 	}
 	return errors.Join(errs...)
 }
 
-// fixMisplacedLog returns the fix if d, which is not the metadata directory, has a metadata log. The usual cause is a
-// new first entry in log.dirs. A format may since have given that directory a log without records.
-func (st *Storage) fixMisplacedLog(d *logDir) string {
-	hasRecords := func(log string) bool {
-		has, err := raftlog.HasRecords(st.fs, log)
-		return has || err != nil
+// usable returns the directories that are not offline.
+func (st *Storage) usable() metaprops.Ensemble {
+	e := metaprops.Ensemble{MetadataDir: st.config.MetadataDir}
+	for _, d := range st.dirs {
+		if d.offline == nil {
+			e.Dirs = append(e.Dirs, d.Dir)
+		}
 	}
-	set := "set metadata.log.dir to " + d.Path
-	if _, err := st.fs.Stat(st.PartitionDir()); errors.Is(err, fs.ErrNotExist) {
-		return set
-	}
-	switch own, other := hasRecords(st.PartitionDir()), hasRecords(d.contents.metadata); {
-	case other && !own:
-		return set + ", and remove " + st.PartitionDir() + ", which has no records"
-	case own && !other:
-		return "remove " + d.contents.metadata + ", which has no records"
-	}
-	return "set metadata.log.dir to the directory with the newer log, and move the other log elsewhere\n" +
-		"if the logs have different histories or clusters, keep the one in which dump --state shows your topics\n" +
-		"this command reports that, and lists the newer log first:\n" +
-		shell.Kstorage("check", shell.Path(st.config.MetadataDir), shell.Path(d.Path)).String()
+	return e
 }
 
 // dataFile matches the files that only a node writes to a log directory or a partition.

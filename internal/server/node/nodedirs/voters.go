@@ -38,7 +38,7 @@ func (st *Storage) checkVoterID() error {
 		return nil
 	}
 	files, _ := storedlog.List(st.fs, st.PartitionDir()) // OpenLog reports a log that cannot be read
-	p := storedlog.LostVote(d.Dir, storedlog.NewestVoters(st.fs, files))
+	p := storedlog.LostVote(d.Dir, st.formatted().Dirs, storedlog.NewestVoters(st.fs, files))
 	if p == nil {
 		return nil
 	}
@@ -49,7 +49,8 @@ func (st *Storage) checkVoterID() error {
 // warnOfLostVote warns a controller that the voters have it with another directory id.
 func (st *Storage) warnOfLostVote(r raft.Recovered) {
 	_, voters := r.Quorum()
-	if p := storedlog.LostVote(st.metadata().Dir, voters); p != nil && st.config.IsController {
+	p := storedlog.LostVote(st.metadata().Dir, st.formatted().Dirs, voters)
+	if p != nil && st.config.IsController {
 		st.log.Warn("This controller runs as an observer", "reason", p.Error(), "fix", p.Fix)
 	}
 }

@@ -1,0 +1,151 @@
+package autoformat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/metaprops"
+)
+
+// This file judges the partitions of a broker whose directories have changed their roles. Kafka loads partitions only
+// from log.dirs, so it replaces those in a directory for metadata alone with empty ones.
+
+// misplacedReplicas returns the replicas that log.dirs lacks, and that the metadata directory still has. Any other copy
+// there is a leftover. It may be outdated, and as the leader it would truncate the other replicas.
+func (d directories) misplacedReplicas(view metadata.BrokerView) []replica {
+	if len(d.contents[d.MetadataDir].unloaded) == 0 {
+		return nil
+	}
+	id := d.metadataID()
+	if kafkaid.Reserved(id) {
+		return nil
+	}
+	wasLoaded := isRegistered(view, id)
+	return slices.DeleteFunc(replicasNotIn(view, d.partitions()), func(r replica) bool {
+		assigned := r.Directory(d.nodeID)
+		// The broker may have stopped before it reported the directory of a new replica.
+		isUnreported := kafkaid.Reserved(assigned) && assigned != metadata.LostDirectory
+		belongsThere := assigned == id || (isUnreported && wasLoaded)
+		return !belongsThere || !d.hasUnloaded(r)
+	})
+}
+
+// hasUnloaded reports whether a directory for metadata alone has a copy of the replica.
+func (d directories) hasUnloaded(r replica) bool {
+	_, found := slices.BinarySearch(d.contents[d.MetadataDir].unloaded, r.name())
+	return found
+}
+
+// isRegistered reports whether the broker has last run with a directory in log.dirs.
+func isRegistered(view metadata.BrokerView, id uuid.UUID) bool {
+	return view.Registration() != nil && slices.Contains(view.Registration().LogDirs, id)
+}
+
+// judgeMisplaced returns an obstacle if the broker could lead a misplaced replica. Unlike on a lost disk, the only
+// replica of a partition counts too, because its records can still be saved.
+func (n *joiningNode) judgeMisplaced(image *metadata.Image) *problem.Problem {
+	view := image.ViewOf(n.Config.NodeID)
+	atRisk := slices.DeleteFunc(n.dirs.misplacedReplicas(view), func(r replica) bool {
+		return !r.isOnlyOne() && !n.isEndangered(image, r)
+	})
+	if len(atRisk) == 0 {
+		return nil
+	}
+	return &problem.Problem{
+		What:  fmt.Sprintf("the replicas of broker %d, which could lead them with empty logs", n.Config.NodeID),
+		Where: fmt.Sprintf("%s is not in log.dirs, but has %s", n.dirs.MetadataDir, abbreviate(atRisk)),
+		Fix:   n.dirs.fixMisplaced(view),
+	}
+}
+
+// fixMisplaced returns the ways out for a broker with misplaced replicas, or "" if it has none. It prints no mv: pasted
+// after the next start, that would move a partition that is in use, or give the broker two copies of it.
+func (d directories) fixMisplaced(view metadata.BrokerView) string {
+	misplaced := d.misplacedReplicas(view)
+	if len(misplaced) == 0 {
+		return ""
+	}
+	var names []string
+	for _, r := range misplaced[:min(len(misplaced), maxDeclared)] {
+		names = append(names, r.name())
+	}
+	move := fmt.Sprintf("stop the service, move only these partitions from %s into a directory of log.dirs, "+
+		"and run the command again: %s", d.MetadataDir, strings.Join(names, " "))
+	copies := slices.DeleteFunc(replicasOf(view), func(r replica) bool { return !d.hasUnloaded(r) })
+	if len(copies) > len(misplaced) { // Kafka would load the leftovers too
+		return move
+	}
+	return fmt.Sprintf("undo the change: put %s back into log.dirs, and run the command again\nor %s", d.MetadataDir, move)
+}
+
+// keepingPartitions completes a fix that may change metadata.log.dir. The node would then no longer see a directory
+// that only this setting names, and would take its partitions for lost.
+func (d directories) keepingPartitions(p *problem.Problem) *problem.Problem {
+	if len(d.contents[d.MetadataDir].unloaded) == 0 {
+		return p
+	}
+	extended := *p
+	extended.Fix = fmt.Sprintf("%[1]s has partitions: if it was in log.dirs at the last start, first put %[1]s back "+
+		"there\n%[2]s", d.MetadataDir, p.Fix)
+	return &extended
+}
+
+// warnOfLayout warns a broker that starts although replicas are not in the directories that the metadata has for them.
+func (n *node) warnOfLayout(view metadata.BrokerView) {
+	id := n.Config.NodeID
+	if misplaced := n.dirs.misplacedReplicas(view); len(misplaced) > 0 {
+		n.warn("broker %d starts without its replicas in %s, which is not in log.dirs: %s. Once it has started, "+
+			"these copies are outdated, and must stay out of log.dirs", id, n.dirs.MetadataDir, abbreviate(misplaced))
+	}
+	// The controller elects no replica in a directory that the broker lacks, and holds no election when the broker
+	// reports the new directory.
+	if moved := n.dirs.movedReplicas(view); len(moved) > 0 {
+		n.warn("replicas of broker %d have a new directory id: %s. If one of these partitions has no leader after the "+
+			"start, restart the broker once more", id, abbreviate(moved))
+	}
+}
+
+// movedReplicas returns the replicas that log.dirs has, although their directory id has left it since the last start.
+func (d directories) movedReplicas(view metadata.BrokerView) []replica {
+	registration := view.Registration()
+	if registration == nil || !d.lacksDisk(registration.LogDirs) {
+		return nil
+	}
+	absent := slices.DeleteFunc(slices.Clone(registration.LogDirs), d.hasID)
+	kept := d.partitions()
+	return slices.DeleteFunc(replicasOf(view), func(r replica) bool {
+		return !kept[r.name()] || !slices.Contains(absent, r.Directory(d.nodeID))
+	})
+}
+
+// lacksUnexplainedDisk reports whether a registered broker has had a disk that may only be unmounted. A directory is
+// accounted for if its replicas were moved, or if it now has only the metadata, unless one of its replicas is in lost.
+func (d directories) lacksUnexplainedDisk(view metadata.BrokerView, lost []replica) bool {
+	if len(d.In(metaprops.Formatted)) == 0 { // an old registration has no directory ids
+		return true
+	}
+	explained := map[uuid.UUID]bool{d.metadataID(): true}
+	for _, r := range d.movedReplicas(view) {
+		explained[r.Directory(d.nodeID)] = true
+	}
+	for _, r := range lost {
+		delete(explained, r.Directory(d.nodeID))
+	}
+	registered := slices.Clone(view.Registration().LogDirs)
+	return d.lacksDisk(slices.DeleteFunc(registered, func(id uuid.UUID) bool { return explained[id] }))
+}
+
+// lostReplicas returns the replicas that the node has neither in log.dirs nor misplaced.
+func (d directories) lostReplicas(view metadata.BrokerView) []replica {
+	found := d.partitions()
+	for _, r := range d.misplacedReplicas(view) {
+		found[r.name()] = true
+	}
+	return replicasNotIn(view, found)
+}

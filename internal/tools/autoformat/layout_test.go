@@ -1,0 +1,153 @@
+package autoformat
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
+)
+
+// reserveD1 makes d1 a directory for metadata alone. a-0 stays there.
+func (b *usedBroker) reserveD1() {
+	b.move(checkpoint.MetadataDir, "m", "d1")
+	b.set("log.dirs=$/d2", "metadata.log.dir=$/d1")
+}
+
+func TestOnlyAMisplacedReplicaIsToBeMoved(t *testing.T) {
+	const (
+		outside = `error.*has replicas outside log.dirs[^\n]*\n`
+		move    = `stop the service, move only these partitions from [^\n]*: a-0\n`
+		lost    = `error.*has lost replicas[^\n]*\nstart the other controllers`
+	)
+	for _, c := range []struct {
+		name   string
+		before func(*usedBroker)
+		want   string
+	}{
+		{"left behind", func(*usedBroker) {}, outside + `undo the change[^\n]*\nor ` + move},
+		{"the only replica", func(b *usedBroker) { b.assign("a", b.ids[0], 1) }, outside},
+		{"not yet reported", func(b *usedBroker) { b.assign("a", metadata.UnassignedDirectory, 1) }, outside},
+		{"beside a leftover, with which Kafka would stop", func(b *usedBroker) { b.mkdir("d1/b-0") }, outside + move},
+		{"copied", func(b *usedBroker) { b.mkdir("d2/a-0") }, `nothing\n[^\n]*new directory id: a-0[^\n]*once more$`},
+		{"leftover", func(b *usedBroker) {
+			b.register(b.ids[1])
+			b.assign("a", b.ids[1], 1, 2)
+			b.mkdir("d2/a-0")
+		}, `nothing$`},
+		{"leftover of a replica that another broker has taken", func(b *usedBroker) {
+			b.assign("a", b.ids[0], 2)
+		}, `nothing$`},
+		{"leftover of a lost replica", func(b *usedBroker) {
+			b.register(b.ids[1])
+			b.assign("a", b.ids[1], 1, 2)
+			b.remove("d2")
+		}, lost},
+		{"leftover of a lost replica that was not reported", func(b *usedBroker) {
+			b.register(b.ids[1])
+			b.assign("a", metadata.UnassignedDirectory, 1, 2)
+			b.remove("d2")
+		}, lost},
+		{"leftover as the only sign of a run", func(b *usedBroker) {
+			b.remove(logName, "d2/b-0", "d1/"+highWatermarksName, "d2/"+highWatermarksName)
+			b.mkdir(logName)
+		}, `error.*may have lost replicas`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newUsedBroker(t, "broker")
+				c.before(b)
+				b.reserveD1()
+				b.expect(b.options(), c.want)
+			})
+		})
+	}
+}
+
+func TestLeaderDecidesOnMisplacedReplicas(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		replicas []int32
+		inSync   int32
+		waits    bool
+	}{
+		{"the only replica", []int32{1}, 1, true},
+		{"the last one in sync", []int32{1, 2}, 1, true},
+		{"another broker leads", []int32{1, 2}, 2, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			b := newUsedBroker(t, "broker")
+			b.assign("a", b.ids[0], c.replicas...)
+			topic, _ := b.image.TopicByName("a")
+			change := record.NewPartitionChange(2)
+			change.TopicID = topic.ID
+			change.PartitionID = 0
+			change.ISR = []int32{c.inSync}
+			change.Leader = c.inSync
+			b.replay(change)
+			b.reserveD1()
+			n := b.node()
+			if p := n.judgeReplicas(viewOf(b.image)); (p != nil) != c.waits {
+				t.Fatalf("the broker waits for %v", p)
+			}
+			n.warnOfLayout(b.image.ViewOf(1))
+			n.warnOfOtherDisk(b.image.ViewOf(1))
+			matches(t, strings.Join(n.warnings, "\n"), `broker 1 starts without [^\n]*: a-0\. [^\n]* stay out of log.dirs$`)
+		})
+	}
+}
+
+func TestSecondMetadataLog(t *testing.T) {
+	const second = "d2/" + checkpoint.MetadataDir
+	for name, c := range map[string]struct {
+		change func(*usedBroker)
+		want   string
+	}{
+		"empty": {func(b *usedBroker) { b.mkdir(second) }, `remove [^\n]*d2/__cluster_metadata-0, which has no records$`},
+		"on a new disk": {func(b *usedBroker) {
+			b.mkdir("d3/" + checkpoint.MetadataDir)
+			b.set("log.dirs=$/d1,$/d2,$/d3")
+		}, `remove [^\n]*d3/__cluster_metadata-0, which has no records$`},
+		"with the only records": {func(b *usedBroker) {
+			b.move(checkpoint.MetadataDir, "m", "d2")
+			b.write(logName+"/"+checkpoint.ZeroName, "")
+		}, `set metadata.log.dir to [^\n]*d2, and remove [^\n]*m/__cluster_metadata-0, which has no records$`},
+		"with records too": {func(b *usedBroker) {
+			must(b.t, os.CopyFS(b.path(second), os.DirFS(b.path(logName))))
+		}, `the logs in .* have records.* out of all log directories.*kstorage check`},
+		"unreadable": {func(b *usedBroker) { b.write(second, "") }, `cannot read .* out of all log directories`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newUsedBroker(t, "broker")
+			c.change(b)
+			b.expect(b.options(), `error\na second metadata log is in [^\n]*\n`+c.want)
+		})
+	}
+}
+
+func TestLogOfAnotherNodeGetsNoAdvice(t *testing.T) {
+	b := newUsedBroker(t, "broker,controller")
+	b.move(checkpoint.MetadataDir, "m", "d2")
+	b.write("d2/meta.properties", "version=1\nnode.id=2\ncluster.id="+testCluster)
+	b.expect(b.options(), `error\nStored node id 2 `)
+}
+
+func TestFailedRunKeepsItsWarnings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newUsedBroker(t, "broker")
+		b.set("node.id=7")
+		for _, dir := range []string{"d1", "d2", "m"} {
+			text, err := os.ReadFile(b.path(dir + "/meta.properties"))
+			must(t, err)
+			b.write(dir+"/meta.properties", strings.Replace(string(text), "node.id=1", "node.id=7", 1))
+		}
+		r, err := Run(t.Context(), b.options())
+		if err == nil {
+			t.Fatal("the run passes")
+		}
+		matches(t, strings.Join(r.Warnings, "\n"), `.*d1 is a disk of broker 1`)
+	})
+}
