@@ -19,6 +19,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	harness "kstorage/internal/testing/cluster"
 	"kstorage/interop/kafkajars"
 )
 
@@ -135,7 +136,7 @@ func (c *rolled) roll(t *testing.T, options []string, restart func(id int)) resu
 	requests, request, err1 := os.Pipe()
 	response, responses, err2 := os.Pipe()
 	if err := errors.Join(err1, err2,
-		os.WriteFile(program, []byte("#!/bin/sh\necho \"$1\" >&3 && read -r done <&4\n"), 0o755),
+		harness.WriteProgram(program, "#!/bin/sh\necho \"$1\" >&3 && read -r done <&4\n"),
 		os.Symlink(lab.kstorage, filepath.Join(bin, "kstorage")), os.Symlink(lab.kfeatures, filepath.Join(bin, "kfeatures")),
 	); err != nil {
 		t.Fatal(err)

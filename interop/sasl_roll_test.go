@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	harness "kstorage/internal/testing/cluster"
 )
 
 // TestKerberosCluster has three combined nodes of Kafka whose listeners are all GSSAPI. A broker joins them with
@@ -74,7 +76,7 @@ func rollWith(t *testing.T, env []string, restart func(id int), args ...string) 
 	responses, stdinErr := cmd.StdinPipe()
 	stdout, stdoutErr := cmd.StdoutPipe()
 	if err := errors.Join(stdinErr, stdoutErr,
-		os.WriteFile(program, []byte("#!/bin/sh\necho \"restart $1\" && read -r done\n"), 0o755),
+		harness.WriteProgram(program, "#!/bin/sh\necho \"restart $1\" && read -r done\n"),
 		os.Symlink(lab.kstorage, filepath.Join(bin, "kstorage")), os.Symlink(lab.kfeatures, filepath.Join(bin, "kfeatures")),
 		cmd.Start(),
 	); err != nil {

@@ -1,10 +1,11 @@
 package main
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"kstorage/internal/testing/cluster"
 )
 
 // TestRollOptions runs examples/roll.sh with programs that print their arguments. The interop tests roll real nodes.
@@ -12,7 +13,7 @@ func TestRollOptions(t *testing.T) {
 	bin := t.TempDir()
 	for _, name := range []string{"kstorage", "kfeatures", "restart"} {
 		script := "#!/bin/sh\nprintf " + name + "; printf ' [%s]' \"$@\"; echo\n"
-		must(t, os.WriteFile(filepath.Join(bin, name), []byte(script), 0o755))
+		must(t, cluster.WriteProgram(filepath.Join(bin, name), script))
 	}
 	const (
 		common = " [--timeout] [30m] [--command-config] [a b] [--bootstrap-server=b:1]"

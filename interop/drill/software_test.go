@@ -36,7 +36,7 @@ func (d *drill) install() {
 }
 
 func (d *drill) writeScript(name, text string) {
-	d.must(os.WriteFile(filepath.Join(toolsDir(), name), []byte("#!/bin/sh\n"+text+"\n"), 0o755))
+	d.must(cluster.WriteProgram(filepath.Join(toolsDir(), name), "#!/bin/sh\n"+text+"\n"))
 }
 
 func (d *drill) logConfig() string {

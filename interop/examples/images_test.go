@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"kstorage/internal/testing/cluster"
 	"kstorage/interop/kafkajars"
 )
 
@@ -86,7 +87,7 @@ func (l layout) build(root string, withKstorage bool) error {
 	scripts := newDir()
 	run := fmt.Sprintf(runScript, l.defaults, l.bin, l.suffix)
 	err := errors.Join(kafkajars.WriteScripts(scripts, l.libs, logConfig),
-		os.WriteFile(scripts+"/run", []byte(run), 0o755))
+		cluster.WriteProgram(scripts+"/run", run))
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"kstorage/internal/testing/cluster"
 )
 
 // QuickJVM are options for a JVM that starts quickly and stays small: the machine may have only two cores, and runs
@@ -36,7 +38,7 @@ func WriteScripts(dir, jars, logConfig string) error {
 		text := fmt.Sprintf("#!/bin/sh\nexec java "+QuickJVM+" "+
 			"'-Dlog4j2.configurationFile=%s' -Dinterop.log.level=%s -cp '%s/*' %s \"$@\"\n",
 			logConfig, level, jars, class)
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755); err != nil {
+		if err := cluster.WriteProgram(filepath.Join(dir, name), text); err != nil {
 			return err
 		}
 	}
