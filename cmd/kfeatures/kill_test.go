@@ -73,7 +73,7 @@ type killQuorum struct {
 func newKillQuorum(t *testing.T, program string, counts *killCounts) *killQuorum {
 	t.Helper()
 	q := &killQuorum{t, program, cluster.NewQuorum(nodetest.Scratch(t), 3, cluster.FastElections...), counts}
-	t.Cleanup(q.nodes.Kill)
+	cluster.KillAfter(t, q.nodes...)
 	must(t, q.nodes.Format(program, "-t", cluster.ID, "-r", features.BaseOfKIP1262.String()))
 	for i := range q.nodes {
 		q.start(i)

@@ -55,7 +55,7 @@ func formatStatic(t *testing.T, program string, q cluster.Quorum) {
 
 // startAndUpgrade runs the upgrade, and meanwhile starts each voter after its delay. The delays must not fall.
 func startAndUpgrade(t *testing.T, program string, q cluster.Quorum, delays []time.Duration) {
-	t.Cleanup(q.Kill)
+	cluster.KillAfter(t, q...)
 	upgraded := make(chan outcome, 1)
 	go func() {
 		upgraded <- line("--bootstrap-controller %s upgrade --release-version 4.4-KIP1262 --wait --timeout 30s",

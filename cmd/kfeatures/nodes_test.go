@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -37,7 +38,8 @@ type realVoter struct {
 	address  string
 	settings []string
 	starts   int
-	stop     func() // nil before the first start
+	history  *nodetest.Log // of all starts
+	stop     func()        // nil before the first start
 }
 
 // withRealQuorum runs a test with voters that are neither formatted nor started.
@@ -47,6 +49,7 @@ func withRealQuorum(t *testing.T, count int, test func(t *testing.T, q *realQuor
 		var voters []string
 		for id := 1; id <= count; id++ {
 			v := &realVoter{quorum: q, id: id, dir: nodetest.Scratch(t), address: fmt.Sprint("127.0.0.1:", 9090+id)}
+			v.history = nodetest.NewLog(t, fmt.Sprint("node ", id))
 			q.voters = append(q.voters, v)
 			voters = append(voters, fmt.Sprintf("%d@%s", id, v.address))
 		}
@@ -96,17 +99,19 @@ func (v *realVoter) start(fsys disk.FS) {
 	log, err := os.Create(v.path("server.log"))
 	must(t, err)
 	v.starts++
+	fmt.Fprintf(v.history, "start %d:\n", v.starts)
+	logs := io.MultiWriter(log, v.history)
 	options := node.Options{
 		Config: conf, FS: fsys, Random: rand.NewChaCha8([32]byte{byte(v.id), byte(v.starts)}), Now: time.Now,
 		Listen: v.quorum.network.Listen, Dial: v.quorum.network.Dial, LocalHostName: func() string { return "localhost" },
-		Log: slog.New(slog.NewTextHandler(log, nil)), Notify: func(string) {},
+		Log: slog.New(slog.NewTextHandler(logs, nil)), Notify: func(string) {},
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		defer log.Close()
-		fmt.Fprintln(log, "the node has ended:", node.Run(ctx, options))
+		fmt.Fprintln(logs, "the node has ended:", node.Run(ctx, options))
 	}()
 	v.stop = func() {
 		cancel()

@@ -16,7 +16,7 @@ func TestBackupSurvivesFailover(t *testing.T) {
 	t.Parallel()
 	quorum := cluster.NewQuorum(t.TempDir(), 3, "metadata.log.max.record.bytes.between.snapshots=2000000")
 	must(t, quorum.Format(program, "-t", cluster.ID, "-r", "4.4-KIP1262"))
-	t.Cleanup(quorum.Kill)
+	cluster.KillAfter(t, quorum...)
 	for _, n := range quorum {
 		must(t, n.Start(program))
 	}

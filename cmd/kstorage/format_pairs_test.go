@@ -172,7 +172,7 @@ func startAndAwait(t *testing.T, n *cluster.Node) {
 	must(t, err)
 	args := []string{program, "start", n.Config()}
 	must(t, n.Run(&exec.Cmd{Path: self, Args: args, Env: []string{nodetest.PowerDropped + "=1"}, Stdout: io.Discard}))
-	t.Cleanup(n.Kill)
+	cluster.KillAfter(t, n)
 	must(t, n.Await(regexp.MustCompile("Kafka Server started")))
 }
 

@@ -38,7 +38,7 @@ func TestAutoSurvivesKills(t *testing.T) {
 	kills := map[string]int{} // by what the node had stored
 	for round := range *autoRounds + 1 {
 		q := cluster.NewQuorum(nodetest.Scratch(t), 3, cluster.FastElections...)
-		t.Cleanup(q.Kill)
+		cluster.KillAfter(t, q...)
 		began, random := time.Now(), rand.New(rand.NewPCG(uint64(round), 0))
 		for _, n := range q {
 			must(t, n.Configure())

@@ -24,6 +24,7 @@ import (
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/testing/nodetest"
 	"kstorage/metaprops"
 )
 
@@ -60,7 +61,7 @@ func aloneIn(t *testing.T, dir string) Options {
 	return Options{
 		Config: c, FS: disk.OS, Random: rand.NewChaCha8([32]byte{}), Now: time.Now,
 		LocalHostName: func() string { return "localhost" },
-		Log:           slog.New(slog.DiscardHandler), Notify: func(string) {},
+		Log:           slog.New(slog.NewTextHandler(nodetest.NewLog(t, "the node"), nil)), Notify: func(string) {},
 	}
 }
 

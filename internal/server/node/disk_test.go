@@ -107,17 +107,22 @@ func startOn(t *testing.T, dir string, fsys disk.FS) *liveNode {
 		select {
 		case <-n.ended:
 		case <-time.After(cluster.Timeout):
-			t.Errorf("the node does not stop:\n%s", n.logged.String())
+			t.Error("the node does not stop")
 		}
 	}
-	t.Cleanup(n.stop)
+	t.Cleanup(func() {
+		n.stop()
+		if t.Failed() {
+			t.Logf("the log of the node:\n%s", n.logged.String())
+		}
+	})
 	return n
 }
 
 func (n *liveNode) must(err error) {
 	n.t.Helper()
 	if err != nil {
-		n.t.Fatalf("%v\n%s", err, n.logged.String())
+		n.t.Fatal(err)
 	}
 }
 

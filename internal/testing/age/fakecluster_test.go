@@ -20,6 +20,7 @@ import (
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/server/node"
 	"kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/nodetest"
 )
 
 // authorizer has the settings for ACLs. Clients without authentication may do everything.
@@ -35,6 +36,7 @@ type fakeCluster struct {
 	t           *testing.T
 	dir         string
 	machine     *machine
+	log         *nodetest.Log
 	controllers cluster.Quorum
 	running     []*fakeNode
 	brokers     []registration // the oldest first
@@ -49,7 +51,7 @@ type fakeNode struct {
 }
 
 func startFakeCluster(t *testing.T, settings []string) *fakeCluster {
-	c := &fakeCluster{t: t, dir: t.TempDir(), machine: newMachine()}
+	c := &fakeCluster{t: t, dir: t.TempDir(), machine: newMachine(), log: nodetest.NewLog(t, "the nodes")}
 	c.controllers = cluster.NewQuorum(c.dir, 3, append(settings, authorizer...)...)
 	t.Cleanup(c.stop)
 	for _, n := range c.controllers {
@@ -93,7 +95,7 @@ func (c *fakeCluster) start(n *cluster.Node) *fakeNode {
 		Config: properties, FS: c.machine, Listen: c.machine.network.Listen, Dial: c.machine.network.Dial, Status: status,
 		Now: c.machine.now, Since: c.machine.since, LocalHostName: func() string { return "localhost" },
 		Random: &lockedReader{r: rand.NewChaCha8([32]byte{byte(n.ID)})},
-		Log:    slog.New(slog.NewTextHandler(io.Discard, nil)), RequestLog: io.Discard,
+		Log:    slog.New(slog.NewTextHandler(c.log, nil)).With("of", n.Name()), RequestLog: io.Discard,
 		Notify: func(string) { setReady() },
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -82,7 +82,7 @@ func (c *highCluster) format() {
 		"metadata.max.idle.interval.ms=0",   // the log stands still, so the tools must print its exact end
 		"broker.session.timeout.ms=3600000", // the brokers send only one heartbeat
 	}, authorizer...)...)
-	c.t.Cleanup(c.controllers.Kill)
+	cluster.KillAfter(c.t, c.controllers...)
 	c.must(c.controllers.Format(c.kstorage, "--cluster-id", cluster.ID))
 	for _, n := range c.controllers {
 		c.must(BeginAt(n.Path("data"), c.limit-headroom))

@@ -145,7 +145,7 @@ func startSite(t *testing.T, bin, level string) site {
 	kstorage := filepath.Join(bin, "kstorage")
 	// The load of the calls must not cause an election.
 	q := cluster.NewQuorum(t.TempDir(), 3, "controller.quorum.fetch.timeout.ms=60000")
-	t.Cleanup(q.Kill)
+	cluster.KillAfter(t, q...)
 	must(t, q.Format(kstorage, "--cluster-id", cluster.ID, "--release-version", level))
 	for _, n := range q {
 		must(t, n.Start(kstorage))

@@ -62,7 +62,7 @@ const program = "kstorage"
 //	property VAR KEY FILE...
 //		set VAR to the value of KEY, which must be the same in all the properties FILEs
 //
-// Nodes that are still running at the end of a script are killed.
+// Nodes that are still running at the end of a script are killed. A script that fails prints the logs of its nodes.
 var Commands = map[string]func(*testscript.TestScript, bool, []string){
 	"node":     nodeConfig,
 	"member":   member,
@@ -163,7 +163,7 @@ type nodesKey struct{}
 func Setup(e *testscript.Env, kstorage string) {
 	n := &nodes{kstorage, map[string]*cluster.Process{}}
 	e.Values[nodesKey{}] = n
-	e.Defer(n.kill)
+	e.Defer(func() { n.kill(e.T().(cluster.Test)) })
 	e.Setenv("HOST", cluster.Loopback())
 	for i := 1; i <= 9; i++ {
 		e.Setenv("P"+strconv.Itoa(i), strconv.Itoa(cluster.FreshPort()))
@@ -172,9 +172,9 @@ func Setup(e *testscript.Env, kstorage string) {
 
 func nodesOf(ts *testscript.TestScript) *nodes { return ts.Value(nodesKey{}).(*nodes) }
 
-func (n *nodes) kill() {
-	for _, p := range n.processes {
-		p.Kill()
+func (n *nodes) kill(t cluster.Test) {
+	for _, name := range slices.Sorted(maps.Keys(n.processes)) {
+		n.processes[name].KillAndReport(t)
 	}
 }
 
@@ -226,26 +226,6 @@ func find(ts *testscript.TestScript, name string) *cluster.Process {
 	return p
 }
 
-// check fails the script if err is not nil. It shows the log of each node that has failed by itself,
-// because that is often why another wait has timed out.
-func check(ts *testscript.TestScript, err error) {
-	if err == nil {
-		return
-	}
-	nodes := nodesOf(ts)
-	nodes.kill()
-	for _, name := range slices.Sorted(maps.Keys(nodes.processes)) {
-		p := nodes.processes[name]
-		switch code, panicked := p.End(); {
-		case panicked != nil:
-			ts.Logf("%v", panicked)
-		case code > 0:
-			ts.Logf("%v", p.Fault("had ended with exit code %d", code))
-		}
-	}
-	ts.Check(err)
-}
-
 func compile(ts *testscript.TestScript, pattern string) *regexp.Regexp {
 	re, err := regexp.Compile("(?m)" + pattern)
 	ts.Check(err)
@@ -277,7 +257,7 @@ func await(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: await NAME REGEXP")
 	}
-	check(ts, find(ts, args[0]).Await(compile(ts, args[1])))
+	ts.Check(find(ts, args[0]).Await(compile(ts, args[1])))
 }
 
 func logged(ts *testscript.TestScript, neg bool, args []string) {
@@ -286,7 +266,7 @@ func logged(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	p := find(ts, args[0])
 	if log, _ := p.Read(); compile(ts, args[1]).Match(log) == neg {
-		check(ts, p.Fault("matches %q: %v, want the opposite", args[1], neg))
+		ts.Check(p.Fault("matches %q: %v, want the opposite", args[1], neg))
 	}
 }
 
@@ -298,21 +278,21 @@ func quit(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: quit NAME [SIGINT]")
 	}
-	check(ts, find(ts, args[0]).Quit(signal))
+	ts.Check(find(ts, args[0]).Quit(signal))
 }
 
 func hangup(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: hangup NAME")
 	}
-	check(ts, find(ts, args[0]).Signal(syscall.SIGHUP))
+	ts.Check(find(ts, args[0]).Signal(syscall.SIGHUP))
 }
 
 func crash(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: crash NAME")
 	}
-	check(ts, find(ts, args[0]).Crash())
+	ts.Check(find(ts, args[0]).Crash())
 }
 
 func dies(ts *testscript.TestScript, neg bool, args []string) {
@@ -321,9 +301,9 @@ func dies(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	p := find(ts, args[0])
 	code, err := p.End()
-	check(ts, err)
+	ts.Check(err)
 	if code != 1 {
-		check(ts, p.Fault("ended with exit code %d", code))
+		ts.Check(p.Fault("ended with exit code %d", code))
 	}
 	for _, pattern := range args[1:] {
 		logged(ts, false, []string{args[0], pattern})
@@ -400,7 +380,7 @@ func get(ts *testscript.TestScript, neg bool, args []string) {
 	for _, p := range args[2:] {
 		patterns = append(patterns, compile(ts, p))
 	}
-	check(ts, cluster.Get(args[0], func(code int, body []byte) bool {
+	ts.Check(cluster.Get(args[0], func(code int, body []byte) bool {
 		return strconv.Itoa(code) == args[1] &&
 			!slices.ContainsFunc(patterns, func(re *regexp.Regexp) bool { return !re.Match(body) })
 	}))
@@ -419,7 +399,7 @@ func awaitVoters(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 {
 		ts.Fatalf("usage: voters ID...")
 	}
-	check(ts, cluster.QuorumState(controllers(ts), func(s *kmsg.DescribeQuorumResponseTopicPartition) bool {
+	ts.Check(cluster.QuorumState(controllers(ts), func(s *kmsg.DescribeQuorumResponseTopicPartition) bool {
 		var ids []string
 		for _, v := range s.CurrentVoters {
 			ids = append(ids, strconv.Itoa(int(v.ReplicaID)))
@@ -448,14 +428,14 @@ func registered(ts *testscript.TestScript, neg bool, args []string) {
 	for _, arg := range args {
 		ids = append(ids, int32(number(ts, arg)))
 	}
-	check(ts, cluster.AwaitControllers(controllers(ts), ids...))
+	ts.Check(cluster.AwaitControllers(controllers(ts), ids...))
 }
 
 func register(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 4 {
 		ts.Fatalf("usage: register ID FEATURE MIN MAX")
 	}
-	check(ts, registerController(controllers(ts), int32(number(ts, args[0])), args[1], number(ts, args[2]),
+	ts.Check(registerController(controllers(ts), int32(number(ts, args[0])), args[1], number(ts, args[2]),
 		number(ts, args[3])))
 }
 
@@ -463,7 +443,7 @@ func upgrade(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: upgrade FEATURE LEVEL")
 	}
-	check(ts, upgradeFeature(controllers(ts), args[0], number(ts, args[1])))
+	ts.Check(upgradeFeature(controllers(ts), args[0], number(ts, args[1])))
 }
 
 func number(ts *testscript.TestScript, arg string) int16 {

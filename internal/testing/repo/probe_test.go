@@ -86,7 +86,7 @@ func (p probe) running(controller string) {
 	web := cluster.FreshAddress()
 	node, err := cluster.Start("n1", p.command("kstorage start -c F1 --json --request-log requests --metrics-listen "+web))
 	must(p.t, err)
-	defer node.Kill()
+	defer node.KillAndReport(p.t)
 	started := regexp.MustCompile(`.*Kafka Server started.*`)
 	must(p.t, node.Await(started))
 	must(p.t, cluster.AwaitControllers([]string{controller}, 1))
