@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -102,6 +103,12 @@ func (s *session) printInfo(node infoNode, ensemble metaprops.Ensemble, report m
 	var unreadable error
 	if node.isController { // a broker does not bootstrap from these files
 		bootstrap, unreadable = storedlog.ReadBootstrapFiles(ensemble)
+	}
+	// Only its owner may read the zero checkpoint. Kafka's tool does not open these files, and scripts take exit code 1
+	// for a node that is not formatted.
+	if errors.Is(unreadable, fs.ErrPermission) {
+		s.Warn(unreadable.Error() + "; the bootstrap metadata was not checked")
+		unreadable = nil
 	}
 	result := infoResult{
 		Document:       s.Document(),

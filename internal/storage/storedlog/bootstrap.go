@@ -71,5 +71,5 @@ func readBootstrapFile(path string) (*BootstrapFile, error) {
 }
 
 func cannotRead(path string, err error) error {
-	return &problem.Problem{What: fmt.Sprintf("cannot read %s: %s", path, disk.Reason(err))}
+	return &problem.Problem{What: fmt.Sprintf("cannot read %s: %s", path, disk.Reason(err)), Err: err}
 }
