@@ -56,8 +56,9 @@ func (p *planner) planRewrite() error {
 		return nil
 	case h.hasRun.IsYes(): // or its predecessor on a lost disk, whose registration it has fetched
 		p.warning("%s; it stays as it is, because the node has run. "+
-			"If its server is newer, name its release with --kafka-version. "+
-			"If the server does not start, replace the node's metadata: see docs/replace-a-disk.md", what)
+			"Run the newer Kafka on this node, and name its release with --kafka-version. "+
+			"Only if the cluster's levels are for Kafka %v, and that server does not start, "+
+			"replace the node's metadata: see docs/replace-a-disk.md", what, o.Server)
 		return nil
 	case h.hasRun.IsUnknown():
 		p.warning("%s; it stays as it is, because the node may have run: %s. "+
