@@ -39,7 +39,7 @@ func (s *session) planTable(plan election.Plan) string {
 	if hidden := len(plan) - len(shown); hidden > 0 {
 		fmt.Fprintf(&b, "--json also shows the other %s.\n", problem.Counted(hidden, "partition"))
 	}
-	return b.String() + s.reasonsText(shown)
+	return b.String() + s.reasonsText(plan, shown)
 }
 
 // rowsOf groups the partitions that differ at most in the order of their replicas. Kafka's own topics have so many
@@ -105,8 +105,13 @@ func replicasText(replicas []election.ReplicaStatus) string {
 	return strings.Join(texts, ", ")
 }
 
-// reasonsText only counts the partitions of a reason if they are many, because the table has their names.
-func (s *session) reasonsText(plan election.Plan) string {
+// reasonsText covers all partitions of the plan, and only counts those of a reason if they are many. A large cluster
+// has hundreds of reasons, so those that no shown partition has share one line.
+func (s *session) reasonsText(plan, shown election.Plan) string {
+	isShown := map[string]bool{}
+	for _, d := range shown {
+		isShown[reasonOf(d)] = true
+	}
 	byReason := map[string]election.Plan{}
 	for _, d := range plan {
 		if reason := reasonOf(d); reason != "" {
@@ -114,12 +119,20 @@ func (s *session) reasonsText(plan election.Plan) string {
 		}
 	}
 	var b strings.Builder
+	others := 0
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		if !isShown[reason] {
+			others += len(byReason[reason])
+			continue
+		}
 		names := problem.Counted(len(byReason[reason]), "partition")
 		if len(byReason[reason]) <= shownIDs {
 			names = s.Field(namesOf(byReason[reason]))
 		}
 		fmt.Fprintf(&b, "No next leader for %s: %s.\n", names, reason)
+	}
+	if others > 0 {
+		fmt.Fprintf(&b, "No next leader for %s that only --json shows.\n", problem.Counted(others, "partition"))
 	}
 	return b.String()
 }

@@ -89,6 +89,23 @@ No next leader for 52 partitions: brokers 1,2,3 are down.
 	if !strings.Contains(got, "\norders-0,1 ") || !strings.Contains(got, "--json also shows the other 32 partitions.") {
 		t.Error(got)
 	}
+	if !strings.HasSuffix(got, "No next leader for 32 partitions that only --json shows.\n") {
+		t.Error(got)
+	}
+}
+
+func TestCountsBelowTheTableCoverHiddenRows(t *testing.T) {
+	var plan election.Plan
+	for id := range int32(30) {
+		d := election.Decision{Leader: metadata.NoLeader, Action: election.StartBroker, Brokers: []int32{1}}
+		d.Replicas = []election.ReplicaStatus{{Broker: 1}, {Broker: 10 + id}}
+		plan = append(plan, d)
+	}
+	s := &session{cli.NewSession(cli.Machine(), program)}
+	const want = "--json also shows the other 10 partitions.\nNo next leader for 30 partitions: broker 1 is down.\n"
+	if got := s.planTable(plan); !strings.HasSuffix(got, want) {
+		t.Error(got)
+	}
 }
 
 // interruptingCluster presses Ctrl-C at the last check of the second batch. A real cluster cannot choose that moment.

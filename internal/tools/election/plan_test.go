@@ -184,7 +184,7 @@ func TestStepsAndFiles(t *testing.T) {
 	plan := NewPlan(partitions, mustParse(t, "3"))
 	want := strings.Join([]string{
 		"Elect broker 1 for 2 partitions. This gives up the records that are only on broker 3. " +
-			"Do not start an empty broker first, because it could become the leader.",
+			"Do not start an empty broker first, because it could become the leader." + onlyThisOutage,
 		"kstorage elect -c F --lost-disks 3 --confirm " + plan.Code(""),
 		"Start broker 4 on the old disks, and run this command again. " +
 			"A replica that is down may have the longest log of 1 partition. " +
@@ -274,7 +274,7 @@ func TestStopKeepsTheQuorum(t *testing.T) {
 func TestStopGivesUpNoBestLog(t *testing.T) {
 	partitions := numbered(moving(offline(empty(3), running(1, 9, 4))), offline(running(3, 9, 4), down(2)))
 	steps := stepsOf(t, partitions, "3")
-	if !strings.Contains(steps, "election.\nkstorage elect -c F --lost-disks 3:orders:0\n") {
+	if !strings.Contains(steps, onlyThisOutage+"\nkstorage elect -c F --lost-disks 3:orders:0\n") {
 		t.Error(steps)
 	}
 }

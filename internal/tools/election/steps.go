@@ -9,6 +9,10 @@ import (
 	"kstorage/internal/base/shell"
 )
 
+// onlyThisOutage is for a step whose command has --lost-disks. The list does not name its outage, so elect cannot
+// notice that the replicas have been in service since.
+const onlyThisOutage = " This command holds only for this outage: in a later one, it can give up the best log."
+
 // Step is something that the operator does.
 type Step struct {
 	Text    string `json:"text"`    // whole sentences
@@ -65,6 +69,7 @@ func (p Plan) electionSteps(in Invocation) []Step {
 	if lost := ready.LostBrokers(); len(lost) > 0 {
 		text += fmt.Sprintf(" This gives up the records that are only on %s. Do not start an empty broker first, "+
 			"because it could become the leader.", problem.Named("broker", lost))
+		text += onlyThisOutage
 	}
 	return []Step{{
 		Text:    text + p.controllerWarning() + ready.divergenceWarning(),

@@ -14,8 +14,8 @@ func (p Plan) checkSteps(in Invocation) []Step {
 	}
 	brokers := problem.Named("broker", p.Brokers())
 	text := fmt.Sprintf("Stop %s now, and check %s disks. A broker in --lost-disks is starting, and Kafka may elect it "+
-		"for %s, even if it is empty. If it has its replicas, run this instead of the other steps.",
-		brokers, problem.ForCount(p.Brokers(), "its", "their"), p.counted())
+		"for %s, even if it is empty.%s If it has its replicas, run this instead of the other steps.",
+		brokers, problem.ForCount(p.Brokers(), "its", "their"), p.counted(), awaitEnd(p.Brokers()))
 	return []Step{
 		{Text: text + in.Outage.stopWarning(p.Brokers()), Command: in.command(in.Lost.withoutBrokers(p.Brokers()))},
 		Step{}.withAlternative("the replicas of "+brokers+" are lost, and only after the stop", in.command(in.Lost)),
@@ -62,11 +62,16 @@ func (p Plan) stopping(in Invocation, whole Plan, why string) []Step {
 		return common(d.BrokersIn(Running), stopped)
 	})
 	lost = lost.withReadings(whole, stopped)
-	text := "Stop " + problem.Named("broker", stopped) + why +
-		" Then run this instead of the other steps. Start each stopped broker again after the election."
+	text := "Stop " + problem.Named("broker", stopped) + why + awaitEnd(stopped) +
+		" Then run this instead of the other steps. Start each stopped broker again after the election." + onlyThisOutage
 	if len(without(p.Survivors(), stopped)) == 0 {
 		text += " If the command then reaches no broker, use --bootstrap-controller."
 	}
 	text += in.Outage.stopWarning(stopped) + lost.roomWarning() + p.divergenceWarning()
 	return []Step{{Text: text, Command: in.command(lost)}}
+}
+
+// awaitEnd follows each request to stop brokers, because kafka-server-stop.sh returns while they still run.
+func awaitEnd(brokers []int32) string {
+	return " Wait until the " + problem.ForCount(brokers, "process has", "processes have") + " ended."
 }

@@ -55,7 +55,7 @@ func TestOrderOfSteps(t *testing.T) {
 			`^Start broker 1 on .* Do not start broker 2 yet`},
 		{"the repair of a disk is a start too",
 			numbered(lastLedBy(3, running(3, 60, 0), Replica{Broker: 2, Failed: true}, running(1, 100, 0))), "",
-			`^Stop broker 3 first,`},
+			`^Stop broker 3 first,.* Wait until the process has ended\. Then run .* only for this outage`},
 		{"an election needs the last leader", numbered(shortLeader, offline(running(3, 9, 0), empty(1))), "",
 			`^Elect broker 3 for 1 partition. Do not start broker 2 yet.*\n.*\nOnly if`},
 		{"two partitions need each other's last leader",
