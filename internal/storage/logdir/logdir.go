@@ -6,7 +6,6 @@ package logdir
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"slices"
 	"syscall"
@@ -178,16 +177,4 @@ func (f File) rename(fsys disk.FS, temp string) *metaprops.DirError {
 		return &metaprops.DirError{Op: "write", Path: name, Err: err}
 	}
 	return nil
-}
-
-// Hazards returns a warning for each directory with which a Kafka broker does not start, although format accepts it.
-func Hazards(fsys disk.FS, dirs []string) []string {
-	var warnings []string
-	for _, dir := range dirs {
-		if info, err := fsys.Stat(disk.Join(dir, "lost+found")); err == nil && info.IsDir() {
-			warnings = append(warnings, fmt.Sprintf("%s contains lost+found, with which a Kafka broker does not start; "+
-				"use a subdirectory of the mount point as the log directory", dir))
-		}
-	}
-	return warnings
 }

@@ -114,7 +114,7 @@ func (s store) failed(op, name string, err error) error {
 		Err:  err,
 	}
 	if errors.Is(err, fs.ErrPermission) {
-		p.Fix = disk.ChownFix(s.dir)
+		p.Fix = logdir.FixPermission(disk.OS, s.dir)
 	}
 	return p
 }

@@ -3,8 +3,6 @@ package autoformat
 import (
 	"errors"
 	"io/fs"
-	"os"
-	"strconv"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
@@ -70,8 +68,7 @@ func unreadable(what, dir string, err error) error {
 		p.Fix = "put back the file that Kafka has written there; if it is lost, see docs/replace-a-disk.md"
 	}
 	if errors.Is(err, fs.ErrPermission) {
-		p.Fix = "run the command as the server's user. If this is that user, run as root: " +
-			disk.Chown(strconv.Itoa(os.Geteuid()), dir).String()
+		p.Fix = "run the command as the server's user. If this is that user, " + logdir.FixOwner(disk.OS, dir)
 	}
 	return p
 }

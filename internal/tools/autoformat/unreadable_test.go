@@ -120,8 +120,10 @@ func TestCorruptLogGetsTheFixOfItsCause(t *testing.T) {
 }
 
 func TestForbiddenFileNeedsAnotherOwner(t *testing.T) {
-	err := unreadable("it", "/a b", &fs.PathError{Op: "open", Path: "/a b/file", Err: fs.ErrPermission})
-	matches(t, err.(*problem.Problem).Fix, fmt.Sprintf(`.*run as root: chown -R %d '/a b/'$`, os.Geteuid()))
+	dir := t.TempDir() + "/a b"
+	must(t, os.MkdirAll(dir+"/__cluster_metadata-0", 0o755))
+	err := unreadable("it", dir, &fs.PathError{Op: "open", Path: dir + "/file", Err: fs.ErrPermission})
+	matches(t, err.(*problem.Problem).Fix, fmt.Sprintf(`.*run as root: chown -R %d '.*/a b/'$`, os.Geteuid()))
 }
 
 func TestBrokerThatCannotAskGetsACommandThatWorks(t *testing.T) {

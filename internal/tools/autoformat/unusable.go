@@ -64,8 +64,8 @@ func isEmptyAndUnusable(dirs metaprops.Ensemble, failed *format.DirError) bool {
 func (o Options) fixUnusable(failed *format.DirError) string {
 	repair := "make the directory writable"
 	if errors.Is(failed, fs.ErrPermission) {
-		repair = "check the directory's mode, and that this is the server's user. Then run as root: " +
-			disk.TakeDirectory(failed.Dir)
+		repair = "check the directory's mode, and that this is the server's user. Then " +
+			logdir.FixOwner(disk.OS, failed.Dir)
 	}
 	return strings.Join([]string{
 		"if its disk is not mounted, mount it, and change nothing else: formatting the mount point can lose records",

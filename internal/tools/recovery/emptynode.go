@@ -123,7 +123,7 @@ func (n *emptyNode) ownerWarnings() (texts []string) {
 	for _, f := range n.files {
 		if _, err := os.Stat(f.Dir); errors.Is(err, fs.ErrNotExist) {
 			texts = append(texts, fmt.Sprintf("the recovery creates %s for root. If the node runs as another user, "+
-				"run this after the recovery: %v", f.Dir, disk.Chown("USER:", f.Dir)))
+				"run this after the recovery: %v", f.Dir, logdir.ChownNewFiles(disk.OS, "USER:", f.Dir)))
 		}
 	}
 	return texts

@@ -192,7 +192,7 @@ func (st *Storage) fail(d *logDir, op, path string, err error) error {
 		Fix: "check the disk, its free space and this user's permissions, or use another directory in " + st.config.File,
 	}
 	if errors.Is(err, fs.ErrPermission) {
-		e.Fix = disk.ChownFix(d.Path)
+		e.Fix = logdir.FixPermission(st.fs, d.Path)
 	}
 	if value, ok := errors.AsType[*metaprops.ValueError](err); ok {
 		e.Fix = fmt.Sprintf("correct %s in %s; cluster.id is the same on all nodes, node.id is the one in the configuration",

@@ -177,7 +177,7 @@ func TestStorageIsRefused(t *testing.T) {
 			map[string]error{"/d1": syscall.EROFS},
 			[]string{"/d1", "read-only file system", fmt.Sprintf("user id %d", os.Geteuid())}},
 		{"a directory that was formatted as root", brokerOn("/d1"), files{"/d1/meta.properties": formatted},
-			map[string]error{"/d1": syscall.EACCES}, []string{fmt.Sprintf("chown -R %d /d1", os.Geteuid())}},
+			map[string]error{"/d1": syscall.EACCES}, []string{fmt.Sprintf("chown %d /d1", os.Geteuid())}},
 
 		{"a controller without its metadata directory", controllerOn("/d1", "/d2"),
 			files{"/d2/meta.properties": formatted}, nil,

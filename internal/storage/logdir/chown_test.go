@@ -1,0 +1,115 @@
+package logdir
+
+import (
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"kstorage/internal/base/disk"
+)
+
+// unlisted is a disk whose directories this user may not list.
+type unlisted struct{ disk.FS }
+
+func (unlisted) ReadDir(string) ([]fs.DirEntry, error) { return nil, fs.ErrPermission }
+
+// volumeWith returns a directory with these files, which are separated by blanks.
+func volumeWith(t *testing.T, names string) string {
+	files := fstest.MapFS{}
+	for name := range strings.FieldsSeq(names) {
+		files[name] = &fstest.MapFile{}
+	}
+	dir := filepath.Join(t.TempDir(), "a volume")
+	if err := os.CopyFS(dir, files); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// chownedBy runs a command with echo in the place of chown, which needs root. It returns the sorted arguments of chown,
+// with "." for dir, and without the owner.
+func chownedBy(t *testing.T, command, dir string) string {
+	out, err := exec.Command("sh", "-c", strings.ReplaceAll(command, "chown ", "echo ")).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v: %s", command, err, out)
+	}
+	words := strings.Fields(strings.ReplaceAll(string(out), dir, "."))
+	words = slices.DeleteFunc(words, func(word string) bool { return strings.Trim(word, "0123456789") == "" })
+	slices.Sort(words)
+	return strings.Join(words, " ")
+}
+
+func TestFixOwnerChangesOnlyKafkaFiles(t *testing.T) {
+	const kafka = "meta.properties orders-0/partition.metadata "
+	const onlyKafka = "-R ./ ./meta.properties ./orders-0"
+	for _, c := range []struct {
+		name        string
+		fsys        disk.FS
+		files, want string
+	}{
+		{"empty", disk.OS, "", "./"},
+		{"new volume", disk.OS, "lost+found/1", "./kafka/"},
+		{"foreign directory", disk.OS, "pg/base", "./kafka/"},
+		{"foreign file", disk.OS, "dump.rdb", "./kafka/"},
+		{"only Kafka", disk.OS, kafka + ".lock cleaner-offset-checkpoint", "-R ./"},
+		{"shared", disk.OS, kafka + "pg/base dump.rdb", onlyKafka},
+		{"named like a partition", disk.OS, kafka + "postgres-15/base", onlyKafka},
+		{"lost meta.properties", disk.OS, "lost+found/1 orders-0/partition.metadata", "-R ./ ./orders-0"},
+		{"unlisted", unlisted{disk.OS}, kafka + "pg/base", onlyKafka},
+		{"Kafka one level down", disk.OS, "lost+found/1 data/meta.properties", ""},
+		{"advised name is taken", disk.OS, "kafka/notes", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := volumeWith(t, c.files)
+			fix := FixOwner(c.fsys, dir)
+			_, command, _ := strings.Cut(fix, "run as root: ")
+			for range 2 {
+				if got := chownedBy(t, command, dir); got != c.want {
+					t.Errorf("got %q, want %q: %s", got, c.want, fix)
+				}
+			}
+		})
+	}
+}
+
+func TestChownNewFilesLeavesForeignFiles(t *testing.T) {
+	dir := volumeWith(t, "pg/base")
+	command := ChownNewFiles(disk.OS, "1234", dir)
+	if err := os.WriteFile(filepath.Join(dir, "meta.properties"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := chownedBy(t, command.String(), dir); got != "-R ./meta.properties" {
+		t.Errorf("got %q: %v", got, command)
+	}
+}
+
+func TestFixPermissionHasItsConditionAndAnAbsolutePath(t *testing.T) {
+	dir := volumeWith(t, "")
+	t.Chdir(dir)
+	fix := FixPermission(disk.OS, "data")
+	hasCondition := strings.HasPrefix(fix, "run the command as the server's user. If this is that user, ")
+	if !hasCondition || !strings.HasSuffix(fix, " '"+dir+"/data/'") {
+		t.Error(fix)
+	}
+}
+
+func TestNoNewLogDirectoryInPlaceOfKafkaFiles(t *testing.T) {
+	for files, want := range map[string]string{
+		"pg/base":                           "use a new subdirectory",
+		"lost+found/1 pg/base":              "use a new subdirectory",
+		"lost+found/1 meta.properties":      "move it",
+		"lost+found/1 orders-0/0.log":       "move it",
+		"lost+found/1 data/meta.properties": "data is this node's directory",
+	} {
+		dirs := []string{volumeWith(t, files)}
+		got := append(Hazards(disk.OS, dirs), NewBrokerHazards(disk.OS, dirs)...)
+		if len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("%s: got %q, want %q", files, got, want)
+		}
+	}
+}
