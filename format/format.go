@@ -95,6 +95,8 @@ type Options struct {
 	Scram    []ScramArgument          // --add-scram: the first users
 	Server   *features.Release        // the release of the server that will use the files; nil for 4.4 or newer
 
+	// NewerServer is set if the server is newer than all known releases. Server is then the newest known one, or nil.
+	NewerServer *NewerServer
 	// UnknownServer says that a nil Server may also stand for an older release. The server then gets the planned levels
 	// and users, or fails to start. For a metadata.version before 4.4, the files are those of older releases. For a newer
 	// one, the metadata directory of a controller gets a bootstrap.checkpoint as well. It has no effect with Restore.

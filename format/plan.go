@@ -119,9 +119,9 @@ func newPlan(o Options, fsys disk.FS) (*Plan, error) {
 	p := &planner{Plan: &Plan{NodeID: o.NodeID, Warnings: slices.Clone(o.Warnings), options: o, disk: fsys}}
 	// In the order in which Kafka's tool checks, so that the first error is the same.
 	steps := []func() error{
-		p.checkQuorum, p.checkClusterID, p.readDirectories, p.checkNewClusterID, p.readSnapshot, p.resolveLevels,
-		p.checkCredentials, p.checkFiles, p.chooseDirectories, p.checkMixedQuorums, p.planRewrite, p.requireClusterID,
-		p.assignIDs, p.checkKafkaReads, p.checkLocks,
+		p.checkQuorum, p.checkClusterID, p.readDirectories, p.checkNewClusterID, p.readSnapshot, p.setAsideNewerLevels,
+		p.resolveLevels, p.checkCredentials, p.checkFiles, p.chooseDirectories, p.checkMixedQuorums, p.planRewrite,
+		p.checkNewerLevels, p.requireClusterID, p.assignIDs, p.checkKafkaReads, p.checkLocks,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -157,6 +157,9 @@ type planner struct {
 	initial  []checkpoint.Voter // Options.InitialControllers
 	known    string             // the cluster id in the files
 	obstacle string             // why a controller without a cluster id cannot be given one
+
+	givenLevels []features.Level // Options.Features as the caller has set them
+	setAside    []string         // those of them that only Options.NewerServer may know
 }
 
 func (p *planner) warning(format string, args ...any) {

@@ -58,6 +58,8 @@ func (p *planner) readSnapshot() error {
 		refusal := refuse(BadSnapshot, "cannot restore %s: %s", o.Restore, restoreReason(b, err))
 		if unusable, ok := errors.AsType[*storedlog.InputError](err); ok {
 			refusal.Hint = unusable.Fix
+		} else if metadata.IsNewer(err) {
+			refusal.Hint = metadata.FixNewer
 		}
 		return refusal
 	}

@@ -30,6 +30,7 @@ func (p *planner) warn() {
 	p.warnOwner()
 	p.warnVoters()
 	p.warnIgnored()
+	p.warnOfNewerServer()
 	onlyForNewServers := p.zeroCheckpoint && !p.bootstrap
 	if onlyForNewServers && p.options.Server == nil && !p.MetadataVersion.SupportsZeroCheckpoint() {
 		otherwise := "for an older server, pass --kafka-version"

@@ -113,11 +113,11 @@ func (s *session) explainOne(err error) error {
 	switch e := err.(type) {
 	case *features.UnknownVersionError:
 		from := cmp.Or(s.From[cli.Metadata], s.From[cli.ReleaseVersion])
-		return &problem.Problem{Verbatim: true, What: e.Error(), Where: from}
+		return &problem.Problem{Verbatim: true, What: e.Error(), Where: from, Fix: cli.FixIfNewer(e)}
 	case *features.UnsupportedFeatureError:
-		return &problem.Problem{Verbatim: true, What: e.Error(), Where: "--" + cli.Feature}
+		return &problem.Problem{Verbatim: true, What: e.Error(), Where: "--" + cli.Feature, Fix: cli.FixIfNewer(e)}
 	case *features.SyntaxError, *features.UnknownLevelError:
-		return &problem.Problem{What: e.Error(), Where: "--" + cli.Feature}
+		return &problem.Problem{What: e.Error(), Where: "--" + cli.Feature, Fix: cli.FixIfNewer(e)}
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/cli"
 	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
 )
 
 // describeOptions are the options of describe.
@@ -62,6 +63,7 @@ func (s *session) describe(ctx context.Context, o *describeOptions) error {
 	if len(d.Ranges) == 0 { // Kafka's tool prints nothing too
 		s.Hint("The node reports no features. A broker that uses ZooKeeper has none.")
 	}
+	s.WarnAll(health.NewerWarnings(d.Levels))
 	if client.ExcludesKafka(d.Levels) {
 		s.Hint(fmt.Sprintf("%v is in effect, and the cluster id is committed: nodes announce this level by "+
 			"kstorage.cluster.id, which always stays at 0, and not by their SupportedMaxVersion.", versionIn(d.Levels)))

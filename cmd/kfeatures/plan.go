@@ -74,7 +74,7 @@ func (s *session) plan(ctx context.Context, o *planOptions) error {
 	}
 	s.WarnAll(v.Unseen)
 	s.WarnAll(plan.Warnings)
-	if client.ExcludesKafka(plan.Levels) {
+	if client.ExcludesKafka(plan.Levels) && !client.ExcludesKafka(v.Levels) {
 		s.Warn(s.kafkaCannotJoin(versionIn(plan.Levels)))
 	}
 	command := s.nextCommand(o, plan)

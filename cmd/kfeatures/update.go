@@ -47,6 +47,7 @@ func (s *session) lower(ctx context.Context, o *changeOptions, cluster *client.C
 	if err != nil {
 		return s.report(ctx, o, cluster, undecided(wanted, err))
 	}
+	s.WarnAll(health.NewerWarnings(before))
 	kind := client.SafeDowngrade
 	if o.unsafe.On {
 		kind = client.UnsafeDowngrade
@@ -97,10 +98,8 @@ func (s *session) report(ctx context.Context, o *changeOptions, cluster *client.
 			Verbatim: true,
 			What:     fmt.Sprintf("%d out of %d operation(s) failed.", failed, len(wanted)),
 		}
-		if s.Command == upgrade && client.DropsClusterID(u.before, wanted) {
-			present := versionIn(u.before)
-			total.Fix = fmt.Sprintf("the cluster is at %v, which is above %v; %s",
-				present, versionIn(wanted), s.howKafkaCanJoin(present))
+		if s.Command == upgrade {
+			total.Fix = s.fixUpgradeWithoutID(versionIn(u.before), versionIn(wanted))
 		}
 		printErr := s.printUpdate(document, out.String())
 		return errors.Join(printErr, total, u.Obstacle, s.explain(u.Err))

@@ -23,6 +23,18 @@ func (s *session) howKafkaCanJoin(level features.MetadataVersion) string {
 	return fmt.Sprintf("to let Kafka %s or newer join, run %v", release, command)
 }
 
+// fixUpgradeWithoutID returns the way out of an upgrade from a level with ClusterIdRecord to one of Kafka's, or "".
+func (s *session) fixUpgradeWithoutID(present, wanted features.MetadataVersion) string {
+	withID := wanted.WithClusterID()
+	switch {
+	case present.DropsClusterID(wanted):
+		return fmt.Sprintf("the cluster is at %v, which is above %v; %s", present, wanted, s.howKafkaCanJoin(present))
+	case present.SupportsClusterID() && withID != wanted && withID > present:
+		return fmt.Sprintf("the cluster has its id in the metadata, so pass --release-version %v", withID)
+	}
+	return ""
+}
+
 // kafkaCannotJoin names the cost of such a level.
 func (s *session) kafkaCannotJoin(level features.MetadataVersion) string {
 	return fmt.Sprintf("Apache Kafka cannot join a cluster at metadata.version %v; %s", level, s.howKafkaCanJoin(level))
@@ -52,6 +64,7 @@ func (s *session) upgradeToNamed(
 		return s.report(ctx, o, cluster, undecided(wanted, err))
 	}
 	s.WarnAll(v.Unseen)
+	s.WarnAll(health.NewerWarnings(v.Levels))
 	s.WarnAll(health.Consequences(v, wanted))
 	return s.raise(ctx, o, cluster, v, wanted)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,6 +19,8 @@ type bootstrapOptions struct {
 	scram          cli.List
 	features       cli.List
 	kafkaVersion   cli.Text
+
+	usesAnyJar bool // an installed Kafka counts even if this program is not part of it
 }
 
 // findKafka returns the release that find discovers on this machine, or nil.
@@ -47,14 +50,17 @@ func (s *session) planOptions(in config.Input, o *bootstrapOptions, found *insta
 	for _, credential := range o.scram.Values {
 		options.Scram = append(options.Scram, format.NewScramArgument(credential))
 	}
-	options.Server, err = s.serverRelease(o.kafkaVersion, found)
+	options.Server, err = s.serverRelease(o, found)
 	if err != nil {
 		return options, s.explain(err)
 	}
+	namesOlderServer := options.Server != nil && options.Server.Before(features.NewestRelease())
+	if o.usesNewer(found) && !namesOlderServer {
+		options.NewerServer = &format.NewerServer{Release: found.Newer}
+	}
 	release, levels := o.chosenLevels()
 	if release != nil {
-		options.Release, err = features.ParseVersion(*release, options.Unstable)
-		if err != nil {
+		if err := setRelease(&options, *release, found); err != nil {
 			return options, s.explain(err)
 		}
 	}
@@ -62,10 +68,31 @@ func (s *session) planOptions(in config.Input, o *bootstrapOptions, found *insta
 	return options, s.explain(err)
 }
 
+// usesNewer reports whether found counts as the node's server, and is newer than all known releases.
+func (o *bootstrapOptions) usesNewer(found *installed.Kafka) bool {
+	return found != nil && found.Newer != "" && (found.BesideProgram || o.usesAnyJar)
+}
+
+// setRelease applies --release-version. The newest known level stands in for one that only a newer server knows,
+// because a script such as Strimzi's passes the cluster's present level before each start.
+func setRelease(options *format.Options, name string, found *installed.Kafka) (err error) {
+	options.Release, err = features.ParseVersion(name, options.Unstable)
+	if err == nil || options.NewerServer == nil || !found.MayKnow(name) {
+		return err
+	}
+	options.Release = features.LatestKafka
+	options.NewerServer.Version = name
+	return nil
+}
+
 // serverRelease returns the release that --kafka-version or the program's own distribution names, or nil.
-func (s *session) serverRelease(kafkaVersion cli.Text, found *installed.Kafka) (*features.Release, error) {
-	if kafkaVersion.IsSet() {
+func (s *session) serverRelease(o *bootstrapOptions, found *installed.Kafka) (*features.Release, error) {
+	if kafkaVersion := o.kafkaVersion; kafkaVersion.IsSet() {
 		server, err := features.ParseRelease(kafkaVersion.Value)
+		unknown, isUnknown := errors.AsType[*features.UnknownReleaseError](err)
+		if isUnknown && o.usesNewer(found) && found.MayKnow(unknown.Release()) {
+			return found.Release, nil
+		}
 		if err == nil && found != nil && found.Release != server {
 			s.Warn(fmt.Sprintf("%s names Kafka %v, so %s is ignored", kafkaVersion.From, server, found.Jar))
 		}

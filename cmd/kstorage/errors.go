@@ -25,7 +25,7 @@ func (s *session) explain(err error) error {
 }
 
 func (s *session) explainOne(err error) error {
-	p := &problem.Problem{What: err.Error()}
+	p := &problem.Problem{What: err.Error(), Fix: cli.FixIfNewer(err)}
 	switch e := err.(type) {
 	case *problem.Problem:
 		return e
@@ -102,13 +102,15 @@ func (s *session) explainOne(err error) error {
 		p.Fix = "pass the server's version, such as 4.0.1, or 8.0.1 for Confluent Platform\n" +
 			"for an older server, use the kafka-storage of its release"
 		if e.Newer() {
-			p.Fix = "pass --kafka-version " + features.LatestKafka.Release() + ": newer servers start from its files"
+			p.Fix = "upgrade kstorage, or pass --kafka-version " + features.LatestKafka.Release() +
+				": newer servers start from its files"
 		}
 	case *features.NewerThanReleaseError:
 		p.Where = s.given(cli.ReleaseVersion, cli.Feature, cli.KafkaVersion)
 		p.Fix = "choose an older level; once all servers are upgraded, raise it with " +
 			shell.NameOf("kfeatures") + " upgrade"
-	case *features.SyntaxError, *features.UnknownLevelError, *features.UnstableVersionError, *features.RequirementError:
+	case *features.SyntaxError, *features.UnknownLevelError, *features.UnstableVersionError,
+		*features.UnstableLevelError, *features.RequirementError:
 		p.Where = s.given(cli.Feature, optionRestore)
 	}
 	return p

@@ -142,6 +142,7 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 	if err != nil {
 		return err
 	}
+	o.usesAnyJar = o.auto.On
 	options, err := s.planOptions(in, &o.bootstrapOptions, found)
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -41,23 +42,29 @@ func TestGolden(t *testing.T) {
 		t.Fatalf("no recordings: %v", err)
 	}
 	differences := readDifferences(t)
-	tools := map[string]string{"storage": distribution(t, releaseOf(t, latest[0]))}
+	unused := maps.Clone(differences)
+	tools := map[string]string{}
 	for _, file := range slices.Concat(latest, older) {
 		name := strings.TrimSuffix(filepath.Base(file), ".txtar")
 		suite := filepath.Base(filepath.Dir(file))
 		tool, ok := tools[suite]
 		if !ok {
-			tool = distribution(t, strings.TrimPrefix(suite, "storage-"))
+			tool = distribution(t, releaseOf(t, file))
 			tools[suite] = tool
 		}
+		general := differences[name]
 		if suite != "storage" {
 			name = suite + "/" + name
 		}
-		on := differences[name]
-		delete(differences, name)
+		on, hasRow := differences[name]
+		delete(unused, name)
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := readCase(t, file)
+			hasAllCases := recorded.Release(t, c.comment).DefaultVersion(false).Includes(features.Baseline)
+			if hasAllCases && !hasRow { // the rows without a release were written for it
+				on = general
+			}
 			got := c.run(t, tool)
 			got.stdout = recorded.WithoutLaterFeatures(got.stdout, recorded.Release(t, c.comment))
 			differ := got.differences(c)
@@ -76,7 +83,7 @@ func TestGolden(t *testing.T) {
 			t.Logf("exit %d\nstdout:\n%s\nstderr:\n%s", got.exit, got.stdout, got.stderr)
 		})
 	}
-	for name := range differences {
+	for name := range unused {
 		t.Errorf("DIFFERENCES.md has %s, but there is no such recording", name)
 	}
 }

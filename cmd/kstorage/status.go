@@ -199,6 +199,7 @@ type statusResult struct {
 // printVerdict prints a verdict. err is the error that has ended the survey, or nil.
 func (s *session) printVerdict(verdict client.Verdict, elections *electionsResult, text string, err error) error {
 	s.WarnAll(verdict.Warnings)
+	s.WarnAll(health.NewerWarnings(verdict.Status.Features))
 	document := statusResult{Document: s.Document(), Status: verdict.Status, Stop: verdict.Stop, Elections: elections}
 	err = errors.Join(err, s.Result(document, text))
 	if err == nil && !verdict.Good {

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/rogpeppe/go-internal/txtar"
+
 	"kstorage/features"
 	"kstorage/interop/kafkajars"
 )
@@ -92,5 +94,20 @@ func TestNamedPartIsNeverSkipped(t *testing.T) {
 		if strings.Join(names, " ") != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("%+v: %v, %v", c, names, err)
 		}
+	}
+}
+
+func TestNewReleaseKeepsEachRecordingOfTheBaseline(t *testing.T) {
+	t.Chdir(t.TempDir())
+	baseline := features.Baseline.Release()
+	g := &golden{
+		path:     storageCases + "/case.txtar",
+		recorded: &txtar.Archive{Comment: []byte("Recorded with Apache Kafka " + baseline + ".0.\n")},
+	}
+	if err := g.keepForItsRelease(&kafka{release: "6.9"}); err != nil {
+		t.Fatal(err)
+	}
+	if !exists(storageCases + "-" + baseline + "/case.txtar") {
+		t.Error("the recording is lost")
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/rogpeppe/go-internal/txtar"
+
+	"kstorage/features"
 )
 
 const storageCases = "testdata/golden/storage"
@@ -43,7 +45,8 @@ func recordStorageTool(k *kafka) error {
 
 var recordedRelease = regexp.MustCompile(`Recorded with Apache Kafka (\d+\.\d+)`)
 
-// keepForItsRelease saves a recording that a new release is about to replace, if the older releases have that case.
+// keepForItsRelease saves a recording that a new release is about to replace. Plain format stays as in the release
+// of features.Baseline, so that release keeps all its cases. Any other keeps those that an older release has.
 func (g *golden) keepForItsRelease(k *kafka) error {
 	match := recordedRelease.FindStringSubmatch(string(g.recorded.Comment))
 	if k.older || match == nil || match[1] == k.release {
@@ -51,7 +54,7 @@ func (g *golden) keepForItsRelease(k *kafka) error {
 	}
 	name := filepath.Base(g.path)
 	ofOlderReleases, err := filepath.Glob(filepath.Join(storageCases+"-*", name))
-	if len(ofOlderReleases) == 0 {
+	if len(ofOlderReleases) == 0 && match[1] != features.Baseline.Release() {
 		return err
 	}
 	return writeFile(filepath.Join(storageCases+"-"+match[1], name), txtar.Format(g.recorded))

@@ -376,7 +376,8 @@ func (v *victim) response(to Request) Response {
 	case *UpdateVoterRequest:
 		return &UpdateVoterResponse{v.code(), v.view()}
 	case *ApiVersionsRequest:
-		return &ApiVersionsResponse{top, v.flag(), int16(v.pick(2)), int16(v.pick(3)), 0, int16(v.pick(2)), v.flag()}
+		return &ApiVersionsResponse{top, v.flag(), int16(v.pick(2)), int16(v.pick(3)), 0, int16(v.pick(2)),
+			int16(v.pick(2))}
 	case *AppendRequest:
 		return nil
 	}

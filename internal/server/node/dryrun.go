@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"kstorage/checkpoint"
+	"kstorage/features"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
@@ -16,7 +18,9 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/server/node/nodedirs"
+	"kstorage/internal/server/replica"
 	"kstorage/internal/storage/storedlog"
+	"kstorage/metaprops"
 )
 
 // CheckSettings returns what a start would report about the configuration, including its key and trust stores.
@@ -44,7 +48,33 @@ func Check(c *config.Config, localHostName func() string) (warnings []string, er
 	}
 	dirsErr := nodedirs.Check(disk.OS, dirs, intact, slog.New(warningHandler{slog.DiscardHandler, &s.Warnings}))
 	firstWarnings, firstErr := checkFirstRecords(disk.OS, &s)
-	return slices.Concat(s.Warnings, logWarnings, firstWarnings), errors.Join(settingsErr, dirsErr, logErr, firstErr)
+	levelWarnings, levelErr := checkFirstLevel(&s)
+	warnings = slices.Concat(s.Warnings, logWarnings, firstWarnings, levelWarnings)
+	return warnings, errors.Join(settingsErr, dirsErr, logErr, firstErr, levelErr)
+}
+
+// checkFirstLevel is for a controller that has no metadata yet, and was formatted at an unknown level. As the leader it
+// would stop. That is certain for the only voter. Any other controller may find a leader, and gets a warning.
+func checkFirstLevel(s *settings) (warnings []string, err error) {
+	if !s.IsController {
+		return nil, nil
+	}
+	// The other checks report a file that cannot be read, or that has no level.
+	bootstrap, _ := storedlog.ReadBootstrapFiles(metaprops.Load(nil, s.MetadataDir, disk.OS))
+	version, path := bootstrap.FirstVersion()
+	if version == 0 || version.Known() {
+		return nil, nil
+	}
+	files, _ := storedlog.List(disk.OS, disk.Join(s.MetadataDir, checkpoint.MetadataDir))
+	if storedlog.HasMetadata(disk.OS, files) {
+		return nil, nil
+	}
+	level := features.Level{Name: features.MetadataVersionName, Level: int16(version)}
+	if s.isOnlyVoter(disk.OS, files) {
+		return nil, replica.CannotBootstrap(&features.UnknownLevelError{Level: level}, path)
+	}
+	stops := fmt.Sprintf("node %d stops if it leads a new cluster, because %s has %v", s.NodeID, path, level)
+	return append([]string{stops}, metadata.NewerWarnings(version)...), nil
 }
 
 func checkStoredMetadata(stored *storedlog.Copy, dirs *nodedirs.Config) (warnings []string, err error) {

@@ -35,13 +35,18 @@ func checkFirstRecords(fsys disk.FS, s *settings) (warnings []string, err error)
 	if storedlog.HasMetadata(fsys, files) {
 		return nil, nil
 	}
-	voters := storedlog.NewestVoters(fsys, files)
-	if voters == nil {
-		voters = s.StaticVoters
-	}
-	if len(voters) == 1 && voters[0].Key.NodeID == raft.NodeID(s.NodeID) {
+	if s.isOnlyVoter(fsys, files) {
 		return nil, s.NoBootstrap
 	}
 	return []string{fmt.Sprintf("node %d is configured for a migration from ZooKeeper, so it stops if it leads a new "+
 		"cluster. Only Kafka 3.9 can run a controller during a migration", s.NodeID)}, nil
+}
+
+// isOnlyVoter reports whether no other node can lead, by the files of the metadata log or else by the settings.
+func (s *settings) isOnlyVoter(fsys disk.FS, files storedlog.Files) bool {
+	voters := storedlog.NewestVoters(fsys, files)
+	if voters == nil {
+		voters = s.StaticVoters
+	}
+	return len(voters) == 1 && voters[0].Key.NodeID == raft.NodeID(s.NodeID)
 }

@@ -73,7 +73,7 @@ func TestRunMeetsUnknownSnapshot(t *testing.T) {
 	err = Run(t.Context(), options)
 	e, ok := errors.AsType[*problem.Problem](err)
 	if !ok || !strings.Contains(e.What, "has a record that this release does not know: unknown apiKey 31") ||
-		e.Where != "record 2 of the snapshot "+path || !strings.HasPrefix(e.Fix, "run the release that the other nodes") {
+		e.Where != "record 2 of the snapshot "+path || !strings.HasPrefix(e.Fix, "upgrade kstorage") {
 		t.Errorf("%#v", err)
 	}
 }

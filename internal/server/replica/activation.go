@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"kstorage/features"
-	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/controller"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
@@ -51,14 +50,7 @@ func (m *Metadata) activate() error {
 	m.active.controller.SetQuorum(m.quorum.kraftVersion, m.quorum.voters)
 	batches, err := m.active.controller.Activate(m.bootstrap.records)
 	if level, ok := errors.AsType[*features.UnknownLevelError](err); ok {
-		return &problem.Problem{
-			What:  "a new cluster cannot start at this level: " + level.Error(),
-			Where: "the bootstrap metadata beside " + m.cfg.Storage.PropertiesFile(),
-			Fix: "run the release that formatted this controller\n" +
-				"only if the cluster has never run, empty the directories of all its nodes, " +
-				"and format them again with this release",
-			Err: err,
-		}
+		return CannotBootstrap(level, "the bootstrap metadata beside "+m.cfg.Storage.PropertiesFile())
 	} else if err != nil {
 		return err
 	}

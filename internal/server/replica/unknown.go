@@ -20,9 +20,8 @@ func explainUnknown(err error, log string, at features.MetadataVersion) error {
 	}
 	out := &problem.Problem{
 		Where: fmt.Sprintf("offset %d of the metadata log %s", replay.Offset, log),
-		Fix: fmt.Sprintf("run the release that the other nodes of the cluster run, which is newer than %s",
-			features.LatestKafka.Release()),
-		Err: err,
+		Fix:   metadata.FixNewer,
+		Err:   err,
 	}
 	if replay.File != "" {
 		out.Where = fmt.Sprintf("record %d of the snapshot %s", replay.Offset, replay.File)
@@ -45,4 +44,15 @@ func explainUnknown(err error, log string, at features.MetadataVersion) error {
 		return err
 	}
 	return out
+}
+
+// CannotBootstrap returns the error with which the leader of a new cluster stops at an unknown first level.
+func CannotBootstrap(level *features.UnknownLevelError, where string) *problem.Problem {
+	fix := "run the release that formatted this controller\n" +
+		"only if the cluster has never run, empty the directories of all its nodes, and format them again with this release"
+	if metadata.IsNewer(level) {
+		fix = "upgrade kstorage, or " + fix
+	}
+	what := "a new cluster cannot start at this level: " + level.Error()
+	return &problem.Problem{What: what, Where: where, Fix: fix, Err: level}
 }

@@ -15,8 +15,7 @@ import (
 // TestUnknownMetadata: an operator that starts an older release learns which one the cluster needs.
 func TestUnknownMetadata(t *testing.T) {
 	supported := fmt.Sprintf("it supports 7 (3.3-IV3) to %d (%[1]s), and 1262 (4.4-KIP1262)", features.LatestKafka)
-	runNewer := fmt.Sprint("run the release that the other nodes of the cluster run, which is newer than ",
-		features.NewestRelease())
+	const runNewer = "upgrade kstorage to a release that supports the cluster's metadata.version"
 	for _, test := range []struct {
 		reason string
 		values [][]byte

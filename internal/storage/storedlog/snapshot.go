@@ -87,7 +87,8 @@ func ReadBackup(in *Input, progress Progress) (b Backup, err error) {
 		m, version := record.Peek(value)
 		b.Counts[m]++
 		if version > uint64(m.Latest) {
-			tooNew = fmt.Errorf("this release does not know version %d of %s", version, m.Name)
+			reason := fmt.Sprintf("this release does not know version %d of %s", version, m.Name)
+			tooNew = &InputError{Reason: reason, Fix: metadata.FixNewer}
 		}
 	})
 	if err != nil {

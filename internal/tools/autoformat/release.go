@@ -210,7 +210,8 @@ func (n *node) found() []string {
 	if n.Installed == nil || n.Installed.Release == nil || n.Kstorage {
 		return nil
 	}
-	return []string{fmt.Sprintf("Found Kafka %v in %s.", n.Installed.Release, n.Installed.Jar)}
+	release := cmp.Or(n.Installed.Newer, n.Installed.Release.String())
+	return []string{fmt.Sprintf("Found Kafka %s in %s.", release, n.Installed.Jar)}
 }
 
 // explainRelease adds to the result of a bootstrap which release the files are for, and why.

@@ -27,6 +27,8 @@ func Unrestorable(name string, b storedlog.Backup, err error) *problem.Problem {
 	fix := "take a new backup with " + shell.Kstorage("backup").String()
 	if unusable, ok := errors.AsType[*storedlog.InputError](err); ok {
 		fix = unusable.Fix
+	} else if metadata.IsNewer(err) {
+		fix = metadata.FixNewer
 	} else if b.Image != nil && b.Image.CheckVersion() != nil { // a new backup would have the same metadata.version
 		err = b.Image.CheckVersion()
 		fix = metadata.FixOldVersion + "\nthen " + fix

@@ -32,6 +32,8 @@ func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 	case errors.Is(s.logErr, kerr.ClusterAuthorizationFailed):
 		s.missMetadata(unreadable + "give the user of this client the CLUSTER_ACTION permission on the cluster, " +
 			"or pass --bootstrap-server")
+	case metadata.IsNewer(s.logErr):
+		s.missMetadata(unreadable + reasons(s.logErr) + "; upgrade kstorage, or try --bootstrap-server")
 	case s.logErr != nil:
 		s.missMetadata(unreadable + reasons(s.logErr) + "; try --bootstrap-server")
 	case s.Registrations:

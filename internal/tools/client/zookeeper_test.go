@@ -208,7 +208,7 @@ func TestUpdateBeforeTheCopyFailsAtOnce(t *testing.T) {
 			ErrorCode: kerr.NotController.Code, ErrorMessage: new("The controller is in pre-migration mode."),
 		})
 		k := newTalk(t, network{"c1:1": controller}, "c1:1", true)
-		_, err := k.Features().Update(t.Context(), []features.Level{withoutClusterID}, Upgrade, true)
+		_, err := k.Features().Update(t.Context(), []features.Level{{Name: "metadata.version", Level: 33}}, Upgrade, true)
 		p, _ := errors.AsType[*problem.Problem](err)
 		if p == nil || p.Fix != fixPreMigration || time.Since(start) > 0 {
 			t.Errorf("%v after %v", err, time.Since(start))

@@ -1,10 +1,14 @@
 package dump
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 
+	"kstorage/features"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 )
@@ -17,7 +21,8 @@ type scan struct {
 	topic *Topic // nil selects all records
 
 	sum          summary
-	first        *snapshot.CorruptError // the first error
+	first        *snapshot.CorruptError // the first corruption
+	unknown      *snapshot.CorruptError // the first record of a later release
 	undecoded    int64                  // number of records that could not be decoded
 	lastOffset   int64                  // of the last batch; -1 before the first one
 	lastEpoch    int32                  // of the last batch
@@ -40,13 +45,23 @@ func batches(p *printer, in io.Reader, path string, h head, topic *Topic) (summa
 	} else if err != nil && err != errOtherTopic {
 		return s.sum, err
 	}
-	if s.first == nil {
+	reported := cmp.Or(s.first, s.unknown)
+	if reported == nil {
 		return s.sum, nil
 	}
 	if s.undecoded > 1 {
-		s.first.Reason += fmt.Sprintf("; in total, %d records could not be decoded", s.undecoded)
+		reported.Reason += fmt.Sprintf("; in total, %d records could not be decoded", s.undecoded)
 	}
-	return s.sum, s.first
+	if s.first != nil {
+		return s.sum, s.first
+	}
+	s.sum.onlyUnknown = true
+	return s.sum, &problem.Problem{
+		What:  "the file has a record that this release does not know: " + reported.Reason,
+		Where: fmt.Sprintf("%s, byte %d", path, reported.Offset),
+		Fix:   metadata.FixNewer,
+		Err:   reported,
+	}
 }
 
 func (s *scan) run(in io.Reader) error {
@@ -153,6 +168,11 @@ func (s *scan) entry(b *record.Batch, e record.Entry) error {
 		}
 		s.footer = s.footer || record.Is[*record.SnapshotFooter](r)
 	}
+	level, isLevel := r.(*record.FeatureLevel)
+	isVersion := isLevel && level.Name == features.MetadataVersionName
+	if isVersion && !record.RepeatsFormat1Level(int16(s.sum.level), level.FeatureLevel) {
+		s.sum.level = features.MetadataVersion(level.FeatureLevel)
+	}
 	if s.topic == nil || s.topic.selects(r) {
 		s.printBatch(b)
 		s.p.record(e, r)
@@ -168,7 +188,12 @@ func (s *scan) undecodable(b *record.Batch, e record.Entry, err error) error {
 		return errOtherTopic
 	}
 	s.undecoded++
-	s.fail(e.Position, "the record with offset %d cannot be decoded: in its value, %v", e.Offset, err)
+	reason := fmt.Sprintf("the record with offset %d cannot be decoded: in its value, %v", e.Offset, err)
+	if !metadata.IsNewer(err) {
+		s.fail(e.Position, "%s", reason)
+	} else if s.unknown == nil {
+		s.unknown = &snapshot.CorruptError{File: s.path, Offset: e.Position, Reason: reason}
+	}
 	s.printBatch(b)
 	s.p.undecodable(e, err.Error())
 	return nil

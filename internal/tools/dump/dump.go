@@ -43,7 +43,9 @@ import (
 	"strings"
 
 	"kstorage/checkpoint"
+	"kstorage/features"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/storedlog"
@@ -55,7 +57,7 @@ type Options struct {
 	JSON  bool   // one JSON document on each line, instead of text
 	Topic *Topic // nil selects everything
 
-	Warn func(text string) // if set, State reports what the state may lack
+	Warn func(text string) // if set, it gets what the output may lack
 }
 
 // File prints the file at path to w. Errors: *snapshot.CorruptError for a corrupt file, after everything intact was
@@ -182,6 +184,11 @@ func stream(w io.Writer, in io.Reader, path string, o Options) error {
 		end, err = batches(p, buffered, path, h, o.Topic)
 	}
 	p.end(end, err)
+	if o.Warn != nil {
+		for _, warning := range metadata.NewerWarnings(end.level) {
+			o.Warn(warning)
+		}
+	}
 	if flushErr := p.flush(); err == nil {
 		err = flushErr
 	}
@@ -191,6 +198,9 @@ func stream(w io.Writer, in io.Reader, path string, o Options) error {
 // summary has the content of the last line about a file.
 type summary struct {
 	batches, records, bytes, zeroBytes int64
+
+	level       features.MetadataVersion // the last one in the file, or 0
+	onlyUnknown bool                     // the only error is a record of a later release
 }
 
 // printed returns path with control characters replaced, so that it stays on one line.

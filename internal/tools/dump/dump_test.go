@@ -305,6 +305,8 @@ func TestCorruption(t *testing.T) {
 			"leader epoch 1 follows one with epoch 2", 2},
 		{"unknown record", logName, join(batch(0, 2, level, unknown, level, unknown), batch(4, 2, level)), 61 + 15 + 6,
 			"the record with offset 1 cannot be decoded: in its value, byte 1: unknown apiKey 99; in total, 2 records", 5},
+		{"a gap after an unknown record", logName, join(batch(0, 2, unknown), batch(4, 2, level)),
+			int64(len(batch(0, 2, unknown))), "the batch has offset 4, but 1 is next", 2},
 		{"batch of another topic with a producer", logName, ofTopic, 43, "has no producers", 0},
 		{"records of another topic", logName, batch(0, 0, []byte("hello"), level), 61 + 6,
 			"kafka-dump-log for segments of other topics", 0},
@@ -349,7 +351,8 @@ func TestCorruption(t *testing.T) {
 				t.Errorf("%d records are printed, want %d", records, test.records)
 			}
 			text, textErr := dumped(test.data, test.path, Options{})
-			if fmt.Sprint(textErr) != fmt.Sprint(err) || strings.Contains(text, "; corrupt\n") != (err != nil) {
+			isCorrupt := err != nil && test.why != "unknown record"
+			if fmt.Sprint(textErr) != fmt.Sprint(err) || strings.Contains(text, "; corrupt\n") != isCorrupt {
 				t.Errorf("text: %v\n%s", textErr, text)
 			}
 		})

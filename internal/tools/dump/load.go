@@ -9,6 +9,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/storedlog"
 )
@@ -68,6 +69,8 @@ func loadSnapshot(in io.Reader, path string) (*state, error) {
 		return nil, &problem.Problem{
 			What: path + " is not a snapshot", Fix: "pass a snapshot, a backup, or the metadata directory of a node",
 		}
+	} else if metadata.IsNewer(err) {
+		return nil, &problem.Problem{What: "cannot read " + path, Where: err.Error(), Fix: metadata.FixNewer, Err: err}
 	} else if err != nil {
 		return nil, err
 	}

@@ -195,7 +195,9 @@ func (p *printer) end(s summary, err error) {
 		if s.zeroBytes > 0 {
 			p.printf(", then %s: a write lost in a crash", problem.Counted(s.zeroBytes, "zero byte"))
 		}
-		if err != nil {
+		if s.onlyUnknown {
+			p.printf("; has unknown records")
+		} else if err != nil {
 			p.printf("; corrupt")
 		}
 	}

@@ -55,6 +55,8 @@ func Consequences(v *View, levels []features.Level) (warnings []string) {
 			if loss := v.minISRLoss(); loss != nil {
 				warnings = append(warnings, fmt.Sprintf("%v %s; to prevent that, first %s", l, loss.what, loss.fix))
 			}
+		case v.Raises(l) && l.Name == features.MetadataVersionName && features.MetadataVersion(l.Level).Newer():
+			warnings = append(warnings, v.newerTargetWarning(l))
 		case !v.oneWay(l):
 			continue
 		case v.StaysStatic(l) != "": // the upgrade has no effect, so there is nothing to undo
@@ -67,6 +69,15 @@ func Consequences(v *View, levels []features.Level) (warnings []string) {
 		}
 	}
 	return warnings
+}
+
+// newerTargetWarning is for an upgrade to a metadata.version that this release does not know.
+func (v *View) newerTargetWarning(l features.Level) string {
+	effect := "may be one-way"
+	if v.oneWay(metadataLevel(features.LatestKafka)) { // that level is on the way
+		effect = "cannot be undone"
+	}
+	return fmt.Sprintf("%v is newer than this release of kstorage, and the upgrade %s. Upgrade kstorage", l, effect)
 }
 
 // EnablesELR reports whether l enables eligible leader replicas (KIP-966).
@@ -212,6 +223,9 @@ func (n *Node) release() string {
 	if !known {
 		return ""
 	}
+	if newest > features.LatestKafka {
+		return features.LatestKafka.Release() + " or newer"
+	}
 	for _, r := range releases() {
 		if r <= newest {
 			return r.Release()
@@ -229,4 +243,9 @@ func releases() (all []features.MetadataVersion) {
 		}
 	}
 	return all
+}
+
+// NewerWarnings warns of a metadata.version that this release does not know.
+func NewerWarnings(levels []features.Level) []string {
+	return metadata.NewerWarnings(features.MetadataVersion(LevelOf(levels, features.MetadataVersionName).Level))
 }

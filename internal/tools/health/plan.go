@@ -108,7 +108,7 @@ func (p Planner) Release(release *Target) *Plan {
 	}
 	t, leftOut := p.withEffect(release)
 	plan := p.newPlan(t)
-	plan.Warnings = append(plan.Warnings, leftOut...)
+	plan.Warnings = slices.Concat(plan.Warnings, leftOut, NewerWarnings(p.Levels))
 	plan.Blockers = append(plan.Blockers, p.blockers(t)...)
 	for _, l := range t.Levels {
 		present := p.Level(l.Name)
@@ -173,6 +173,7 @@ func (p Planner) Latest(targets []*Target) *Plan {
 		}
 	}
 	p.explainNewer(plan, newer)
+	plan.Warnings = append(plan.Warnings, p.newerNodeWarnings()...)
 	withID := cmp.Or(target.Version, p.metadataVersion()).WithClusterID()
 	if len(plan.Blockers) == 0 && p.canCommitClusterID(withID) {
 		plan.Optional = withID.String()
@@ -215,12 +216,24 @@ func (p Planner) explainNewer(plan *Plan, newer []*Target) {
 			break
 		}
 	}
-	newest, known := p.leader().Newest.Get()
-	leaderIsNewerThanThisProgram := known && newest > features.NewestRelease().DefaultVersion(true)
-	if len(newer) == 0 && leaderIsNewerThanThisProgram {
-		plan.Warnings = append(plan.Warnings, fmt.Sprintf(
-			"the cluster runs a newer release than %s, the last that this program knows", features.NewestRelease()))
+}
+
+// newerNodeWarnings names the nodes with levels that --latest cannot choose, because this release does not know them.
+func (v *View) newerNodeWarnings() []string {
+	var ids []int32
+	for _, n := range v.members() {
+		newest, known := n.newestStable()
+		// The cluster has reached this unstable level, so the client has not asked why the node claims it.
+		isReached := newest.Known() && newest == v.metadataVersion()
+		if known && newest > features.LatestKafka && !isReached {
+			ids = append(ids, n.ID)
+		}
 	}
+	if ids == nil {
+		return NewerWarnings(v.Levels)
+	}
+	return []string{fmt.Sprintf("the levels of %s go beyond Kafka %v, the newest release that this program knows. "+
+		"To use them, upgrade kstorage", problem.Named("node", ids), features.NewestRelease())}
 }
 
 // anyMemberRuns reports whether a node is known to run the release of a version, or a newer one.

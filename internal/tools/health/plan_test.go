@@ -99,7 +99,7 @@ func TestLatest(t *testing.T) {
 		"a level from the future": {func(v *View) {
 			at(v, "4.4", metadataLevel(features.LatestKafka+7))
 			v.Node(1).Newest = evidence.Of(features.LatestKafka + 7)
-		}, "[]", "newer release than " + features.NewestRelease().String()},
+		}, "[]", "go beyond Kafka " + features.NewestRelease().String()},
 		"the controller has the default minimum": {func(v *View) { v.Node(1).File = fileWith(1) }, safe,
 			"brokers 4,5 falls from 2 to 1"},
 		"the controller's minimum is not seen": {throughBroker, safe, "--add-config min.insync.replicas=2, then run"},
@@ -253,6 +253,24 @@ func TestPlanTellsNoBrokerToRunKstorage(t *testing.T) {
 		fix := Planner{View: v}.remedy(n, features.KIP1262)
 		if strings.Contains(fix, "with kstorage") != v.Votes(id) {
 			t.Errorf("node %d gets the fix %q", id, fix)
+		}
+	}
+}
+
+// The next release of Kafka may end at the level that is unstable now.
+func TestLatestWarnsOfANewerRelease(t *testing.T) {
+	for _, isUnstable := range []bool{false, true} {
+		v := upgradable()
+		at(v, features.LatestKafka.String())
+		allRun(v, features.LatestKafka.Release())
+		n := v.Node(5)
+		n.Newest = evidence.Of(features.NewestRelease().DefaultVersion(true))
+		file, _ := n.File.Get()
+		file.UnstableLevels = isUnstable
+		n.File = evidence.Of(file)
+		p := Planner{View: v}.Latest(LatestTargets(v))
+		if warns := strings.Contains(text(p), "the levels of node 5 go beyond"); warns == isUnstable {
+			t.Errorf("unstable levels enabled: %v\n%s", isUnstable, text(p))
 		}
 	}
 }

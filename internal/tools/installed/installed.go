@@ -42,8 +42,8 @@ type Kafka struct {
 	// Release is nil if it is older than all known ones. For one that is newer, it is the newest known release, because
 	// Kafka's servers start from what older tools have formatted.
 	Release *features.Release
-	// Newer is set if the jar is newer than all known releases.
-	Newer bool
+	// Newer is the jar's release of Apache Kafka if that is newer than all known ones, and "" otherwise.
+	Newer string
 	// Unsupported is a *features.UnknownReleaseError if Release is nil.
 	Unsupported error
 	// BesideProgram is set if this program is part of the distribution.
@@ -176,8 +176,15 @@ func (k *Kafka) isBefore(other *Kafka) bool {
 		return true
 	case other.Release == nil:
 		return false
+	case other.Newer != "":
+		return !k.MayKnow(other.Newer)
 	}
 	return k.Release == nil || k.Release.Before(other.Release)
+}
+
+// MayKnow reports whether a name is that of a release or a level after the known ones, and not after k.
+func (k *Kafka) MayKnow(name string) bool {
+	return k != nil && (&features.UnknownVersionError{Release: name}).MayBeIn(k.Newer)
 }
 
 // clientsJar matches the first two numbers of the version, and the suffix of Confluent's builds.
@@ -193,7 +200,7 @@ func kafkaOf(file string) *Kafka {
 	}
 	release, err := features.ParseRelease(strings.Join(match[1:], ""))
 	if unknown, ok := errors.AsType[*features.UnknownReleaseError](err); ok && unknown.Newer() {
-		return &Kafka{Jar: file, Release: features.NewestRelease(), Newer: true}
+		return &Kafka{Jar: file, Release: features.NewestRelease(), Newer: unknown.Release()}
 	}
 	return &Kafka{Jar: file, Release: release, Unsupported: err}
 }

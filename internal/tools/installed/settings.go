@@ -23,7 +23,7 @@ func ReleaseOfSettings(kafkaVersion string, found *Kafka) *features.Release {
 		server, _ := features.ParseRelease(kafkaVersion)
 		return server
 	}
-	if found == nil || found.Newer {
+	if found == nil || found.Newer != "" {
 		return nil
 	}
 	return found.Release

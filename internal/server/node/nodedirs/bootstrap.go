@@ -14,6 +14,7 @@ import (
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/logdir"
+	"kstorage/internal/storage/storedlog"
 )
 
 // ReadBootstrap reads the zero checkpoint and bootstrap.checkpoint in the metadata directory. The controller chooses
@@ -54,6 +55,9 @@ func (st *Storage) readBootstrapFile(path string, isZero bool) (list []record.Re
 	}
 	defer f.Close()
 	readError := func(err error) error {
+		if newer := storedlog.NewerBootstrap(st.fs, path); newer != nil {
+			return newer
+		}
 		if corrupt, ok := errors.AsType[*snapshot.CorruptError](err); ok {
 			return &problem.Problem{
 				What:  "a checkpoint is corrupt: " + corrupt.Reason,

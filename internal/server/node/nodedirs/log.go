@@ -10,6 +10,7 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/raftlog"
+	"kstorage/internal/storage/storedlog"
 )
 
 // MetadataLog is the open metadata log, and this node's role in it.
@@ -52,6 +53,9 @@ func (st *Storage) OpenLog() (MetadataLog, error) {
 func (st *Storage) openLog() (MetadataLog, error) {
 	log, r, err := raftlog.Open(st.fs, st.PartitionDir(), st.config.Log)
 	if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok {
+		if newer := storedlog.NewerLog(st.fs, st.PartitionDir()); newer != nil {
+			return MetadataLog{}, newer
+		}
 		err = &problem.Problem{
 			What:  "the metadata log is corrupt: " + corrupt.Reason,
 			Where: fmt.Sprintf("%s, byte %d", corrupt.File, corrupt.Offset),
