@@ -33,7 +33,8 @@ var newerSteps = map[string]func(*machine){
 	"known jar":     func(m *machine) { m.write("kafka/libs/kafka-clients-4.4.0.jar", nil) },
 	"jar elsewhere": func(m *machine) { m.write(newerJar, nil) },
 
-	"level":          func(m *machine) { m.newer.Value = snapshot.FeatureLevel(features.MetadataVersionName, newerLevel) },
+	"level": func(m *machine) { m.newer.Value = snapshot.FeatureLevel(features.MetadataVersionName, newerLevel) },
+
 	"record":         func(m *machine) { m.newer.Value = []byte{1, newerType, 0, 0} },
 	"record version": func(m *machine) { m.newer.Value = []byte{1, byte(record.NoOpMessage.Key), 9, 0, 0} },
 	"control record": func(m *machine) {
