@@ -8,7 +8,6 @@ import (
 	"syscall"
 
 	"kstorage/features"
-	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
@@ -54,6 +53,9 @@ func (p *planner) warnClusterID() {
 func (p *planner) warnDirectories() {
 	p.warnOfZooKeeper()
 	p.Warnings = append(p.Warnings, logdir.Hazards(p.disk, p.options.LogDirs)...)
+	if p.options.Broker || !p.options.Controller {
+		p.Warnings = append(p.Warnings, logdir.NewBrokerHazards(p.disk, p.options.LogDirs)...)
+	}
 	if slices.Contains(p.Formatted, p.options.MetadataLogDir) {
 		p.Warnings = append(p.Warnings, logdir.BootstrapWarnings(p.disk, p.options.MetadataLogDir)...)
 	}
@@ -78,7 +80,7 @@ func (p *planner) warnOwner() {
 		}
 		if s, ok := d.anchor.Sys().(*syscall.Stat_t); ok && s.Uid != 0 {
 			p.warning("the new files belong to root, but %s belongs to user id %d; if the node runs as that user, run %v",
-				d.anchorPath, s.Uid, disk.Chown(fmt.Sprint(s.Uid), d.Path))
+				d.anchorPath, s.Uid, logdir.ChownNewFiles(p.disk, fmt.Sprint(s.Uid), d.Path))
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (s *session) explainOne(err error) error {
 		case errors.Is(e, disk.ErrLocked):
 			p.Fix = "stop the node that uses this directory, or wait for the other command to end"
 		case errors.Is(e, fs.ErrPermission):
-			p.Fix = disk.ChownFix(e.Dir) + "\nif this user owns the directory already, check its mode"
+			p.Fix = logdir.FixPermission(disk.OS, e.Dir) + "\nif this user owns the directory already, check its mode"
 		}
 		if len(e.Done) > 0 {
 			p.Where = "formatted before the failure: " + strings.Join(e.Done, ", ")

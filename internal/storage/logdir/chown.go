@@ -2,7 +2,9 @@ package logdir
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -39,9 +41,14 @@ func FixOwner(fsys disk.FS, dir string) string {
 	if inner := o.innerLogDir(fsys, dir); inner != "" {
 		return "check the path: " + fixInnerLogDir(dir, inner)
 	}
+	i := slices.IndexFunc(o.foreign, fs.DirEntry.IsDir)
+	if i < 0 { // a plain file may mark a mount point, whose volume has the node's files
+		return fmt.Sprintf("check that %s is not another service's directory, and run as root: %s",
+			dir, takeDirectory(user, dir))
+	}
 	inner := disk.Join(dir, advisedSubdirectory)
-	return fmt.Sprintf("put %s in place of %s in the configuration, because %s is not Kafka's, and run as root: %s",
-		inner, dir, disk.Join(dir, o.foreign[0].Name()), takeDirectory(user, inner))
+	return fmt.Sprintf("%sput %s in place of %s in the configuration, because %s is not Kafka's, and run as root: %s",
+		o.unlessHidden(fsys, dir), inner, dir, disk.Join(dir, o.foreign[i].Name()), takeDirectory(user, inner))
 }
 
 // ChownNewFiles returns the command with which root gives an owner the files that this run writes into dir. The

@@ -55,7 +55,7 @@ func TestFixOwnerChangesOnlyKafkaFiles(t *testing.T) {
 		{"empty", disk.OS, "", "./"},
 		{"new volume", disk.OS, "lost+found/1", "./kafka/"},
 		{"foreign directory", disk.OS, "pg/base", "./kafka/"},
-		{"foreign file", disk.OS, "dump.rdb", "./kafka/"},
+		{"foreign file", disk.OS, "NOT_MOUNTED", "./"},
 		{"only Kafka", disk.OS, kafka + ".lock cleaner-offset-checkpoint", "-R ./"},
 		{"shared", disk.OS, kafka + "pg/base dump.rdb", onlyKafka},
 		{"named like a partition", disk.OS, kafka + "postgres-15/base", onlyKafka},
@@ -74,6 +74,20 @@ func TestFixOwnerChangesOnlyKafkaFiles(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// closed is a disk whose subdirectories this user may not enter.
+type closed struct{ disk.FS }
+
+func (closed) Stat(string) (fs.FileInfo, error) { return nil, fs.ErrPermission }
+
+func TestClosedSubdirectoryMayBeKafkas(t *testing.T) {
+	for files, want := range map[string]bool{"logs/meta.properties": true, "lost+found/1": false} {
+		fix := FixOwner(closed{disk.OS}, volumeWith(t, files))
+		if strings.Contains(fix, "is not the node's log directory. If it is not, put") != want {
+			t.Errorf("%s: %s", files, fix)
+		}
 	}
 }
 

@@ -79,6 +79,18 @@ func (o occupants) innerLogDir(fsys disk.FS, dir string) string {
 	return ""
 }
 
+// unlessHidden begins the advice for a new log directory with a condition, if this user cannot read a subdirectory.
+func (o occupants) unlessHidden(fsys disk.FS, dir string) string {
+	for _, entry := range o.foreign {
+		inner := disk.Join(dir, entry.Name())
+		_, err := fsys.Stat(disk.Join(inner, metaprops.FileName))
+		if errors.Is(err, fs.ErrPermission) && entry.Name() != lostFound {
+			return "check that " + inner + ", which this user cannot read, is not the node's log directory. If it is not, "
+		}
+	}
+	return ""
+}
+
 // Hazards returns a warning for each directory with which a Kafka broker does not start, although format accepts it.
 func Hazards(fsys disk.FS, dirs []string) []string {
 	var warnings []string
@@ -121,7 +133,9 @@ func FixSubdirectory(fsys disk.FS, dir string) string {
 	if inner := o.innerLogDir(fsys, dir); inner != "" {
 		return fixInnerLogDir(dir, inner)
 	}
-	return "use a new subdirectory of " + dir + " as the log directory"
+	// The run that prints this may format dir, and the node may then run on it.
+	return o.unlessHidden(fsys, dir) + "use a new subdirectory of " + dir + " as the log directory, " +
+		"but only before the node's first start"
 }
 
 func fixInnerLogDir(dir, inner string) string {

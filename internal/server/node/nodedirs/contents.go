@@ -75,7 +75,7 @@ func (st *Storage) checkContents() error {
 			errs = append(errs, &problem.Problem{
 				What:  "a log directory has a subdirectory that is not a partition",
 				Where: c.data,
-				Fix:   "move it elsewhere, or use a subdirectory as the log directory",
+				Fix:   logdir.FixSubdirectory(st.fs, d.Path),
 			})
 		}
 	}
