@@ -33,7 +33,8 @@ const (
 	KeepClusterID = "do not edit cluster.id in meta.properties: in another cluster, a broker gives up all its partitions"
 
 	// FixCopiedDirectory is for two log directories with one id.
-	FixCopiedDirectory = "take the copy out of log.dirs, and keep the directory that the node has used last"
+	FixCopiedDirectory = "take the copy out of log.dirs, and keep the directory that the node has used last\n" +
+		"to move the metadata log to another disk, see docs/format.md"
 )
 
 // FixReservedID is for a directory id that Kafka reserves.

@@ -1,7 +1,9 @@
 package storedlog
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -26,9 +28,10 @@ const (
 
 // foundLog is an entry of a log directory that has the name of the metadata log.
 type foundLog struct {
-	dir     string // the log directory
-	content logContent
-	err     error // why it cannot be read
+	dir         string // the log directory
+	isFormatted bool   // that directory has a meta.properties
+	content     logContent
+	err         error // why it cannot be read
 }
 
 func (l foundLog) path() string { return disk.Join(l.dir, checkpoint.MetadataDir) }
@@ -36,12 +39,12 @@ func (l foundLog) path() string { return disk.Join(l.dir, checkpoint.MetadataDir
 // MisplacedLog reports a metadata log outside the metadata directory, or returns nil. No server starts with one, even
 // if it is empty. The usual cause is another first entry in log.dirs.
 //
-// The result is also nil if the directories do not belong to one node. The caller refuses those, and advice about a log
-// could make the node run on another node's.
+// The result is also nil unless the directories are known to be the node's. The caller refuses them otherwise, and
+// advice about a log could make the node run on the wrong one.
 func MisplacedLog(fsys disk.FS, e metaprops.Ensemble, nodeID int32) *problem.Problem {
 	logs := findLogs(fsys, e)
 	i := slices.IndexFunc(logs, func(l foundLog) bool { return l.dir != e.MetadataDir })
-	if i < 0 || e.Verify(metaprops.Expect{NodeID: nodeID}) != nil {
+	if i < 0 || !belongToNode(fsys, e, nodeID) {
 		return nil
 	}
 	subject := "the metadata log"
@@ -60,7 +63,27 @@ func MisplacedLog(fsys disk.FS, e metaprops.Ensemble, nodeID int32) *problem.Pro
 			p.Fix = fixMovedVoterLog(logs[0].dir, home.Path, voters, p.Fix)
 		}
 	}
+	if !logs[i].isFormatted && logs[i].content == mayHaveRecords {
+		p.Fix = fmt.Sprintf("if %s is a copy from another node, move it out of all log directories. Otherwise:\n%s",
+			logs[i].path(), p.Fix)
+	}
 	return p
+}
+
+// belongToNode reports whether the metadata directory can be read, and no file names another node or cluster.
+func belongToNode(fsys disk.FS, e metaprops.Ensemble, nodeID int32) bool {
+	isMetadataDir := func(d metaprops.Dir) bool { return d.Path == e.MetadataDir }
+	if slices.ContainsFunc(e.In(metaprops.Failed), isMetadataDir) {
+		return false
+	}
+	for _, d := range e.In(metaprops.Empty) {
+		marker, err := logdir.ReadMarker(fsys, d.Path)
+		hasRecords, _ := raftlog.HasRecords(fsys, disk.Join(d.Path, checkpoint.MetadataDir))
+		if err == nil && marker.NodeID != nodeID && hasRecords {
+			return false
+		}
+	}
+	return e.Verify(metaprops.Expect{NodeID: nodeID}) == nil
 }
 
 // findLogs returns the log of the metadata directory first. Like Kafka, it does not look into a failed directory.
@@ -69,8 +92,10 @@ func findLogs(fsys disk.FS, e metaprops.Ensemble) (logs []foundLog) {
 		if d.State == metaprops.Failed || logdir.OnlyStarted(d) { // format clears the latter
 			continue
 		}
-		log := foundLog{dir: d.Path}
-		if _, err := fsys.Stat(log.path()); err != nil {
+		log := foundLog{dir: d.Path, isFormatted: d.State == metaprops.Formatted}
+		_, err := fsys.Stat(log.path())
+		mayHideOwnLog := d.Path == e.MetadataDir && !errors.Is(err, fs.ErrNotExist)
+		if err != nil && !mayHideOwnLog {
 			continue
 		}
 		log.content, log.err = readLogContent(fsys, log.path())
@@ -139,17 +164,18 @@ func fixEqualLogs(logs []foundLog) string {
 		"this command reports that, and lists the newer log first:\n" + shell.Kstorage("check", dirs...).String()
 }
 
-// fixMovedVoterLog is for the log in dir, whose voters know the node by the id of the directory home. Pasted late, the
-// command finds nothing to move. A log that the node has fetched again from other voters must not get that id, because
-// it may lack acknowledged records. ifFetched is the fix for such a log.
+// fixMovedVoterLog is for the log in dir, whose voters know the node by the id of the directory home. A log that the
+// node has fetched again from other voters must not get that id, because it may lack acknowledged records. ifFetched is
+// the fix for such a log.
+//
+// Only a sole voter gets a command. Beside other voters the node can run, and a late paste would move its live log.
 func fixMovedVoterLog(dir, home string, voters []raft.Voter, ifFetched string) string {
-	log := disk.Join(dir, checkpoint.MetadataDir)
 	fix := fmt.Sprintf("if the log was moved from %[1]s, which has the voter's directory id, stop the node, "+
-		"set metadata.log.dir to %[1]s, and move the log back:\n%[2]v", home, move(log, home))
+		"set metadata.log.dir to %[1]s, and move the log back", home)
 	if len(voters) == 1 {
-		return fix
+		return fmt.Sprintf("%s:\n%v", fix, move(disk.Join(dir, checkpoint.MetadataDir), home))
 	}
-	return "if the node has fetched this log anew, " + ifFetched + "\n" + fix
+	return fix + "\nif the node has fetched this log anew, " + ifFetched
 }
 
 // move returns the command that moves a file or a directory into dir, and replaces nothing there.

@@ -145,10 +145,14 @@ func TestLostVote(t *testing.T) {
 func TestLostVoteAdvisesNoIDOfAnotherDirectory(t *testing.T) {
 	voters := []raft.Voter{{Key: raft.ReplicaKey{NodeID: 1, DirectoryID: diskA}}, {Key: raft.ReplicaKey{NodeID: 2}}}
 	dirs := []metaprops.Dir{formattedDir("/new disk", 1, diskB), formattedDir("-old", 1, diskA)}
-	want := regexp.MustCompile(`^if the node has fetched this log anew, replace the voter.*\n` +
-		`if the log was moved from -old.*\nmv -n '/new disk/__cluster_metadata-0' \./-old/$`)
-	if fix := LostVote(dirs[0], dirs, voters).Fix; !want.MatchString(fix) {
-		t.Error(fix)
+	for count, want := range map[int]string{
+		1: `:\nmv -n '/new disk/__cluster_metadata-0' \./-old/$`,
+		2: `\nif the node has fetched this log anew, replace the voter.*$`,
+	} {
+		fix := LostVote(dirs[0], dirs, voters[:count]).Fix
+		if !regexp.MustCompile(`^if the log was moved from -old.* move the log back` + want).MatchString(fix) {
+			t.Error(fix)
+		}
 	}
 }
 

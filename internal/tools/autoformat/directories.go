@@ -3,6 +3,7 @@ package autoformat
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
@@ -235,6 +236,9 @@ func (d directories) checkLog(alone bool, marker string) error {
 	}
 	if alone {
 		p.Fix = logdir.FixLostLog
+	}
+	if failed := d.In(metaprops.Failed); len(failed) > 0 {
+		p.Fix = fmt.Sprintf("first check whether the log is in %s: %v\n%s", failed[0].Path, failed[0].Err, p.Fix)
 	}
 	return p
 }

@@ -23,17 +23,21 @@ func (d directories) misplacedReplicas(view metadata.BrokerView) []replica {
 		return nil
 	}
 	id := d.metadataID()
-	if kafkaid.Reserved(id) {
-		return nil
-	}
-	wasLoaded := isRegistered(view, id)
+	mayHaveBeenLoaded := isRegistered(view, id) || lacksDirectoryIDs(view)
 	return slices.DeleteFunc(replicasNotIn(view, d.partitions()), func(r replica) bool {
 		assigned := r.Directory(d.nodeID)
-		// The broker may have stopped before it reported the directory of a new replica.
-		isUnreported := kafkaid.Reserved(assigned) && assigned != metadata.LostDirectory
-		belongsThere := assigned == id || (isUnreported && wasLoaded)
+		belongsThere := assigned == id
+		if kafkaid.Reserved(assigned) { // the broker has not reported a usable directory
+			belongsThere = mayHaveBeenLoaded && assigned != metadata.LostDirectory
+		}
 		return !belongsThere || !d.hasUnloaded(r)
 	})
+}
+
+// lacksDirectoryIDs reports whether the broker has registered below metadata.version 3.7-IV2. Only the operator then
+// knows whether a copy is a leftover.
+func lacksDirectoryIDs(view metadata.BrokerView) bool {
+	return view.Registration() != nil && len(view.Registration().LogDirs) == 0
 }
 
 // hasUnloaded reports whether a directory for metadata alone has a copy of the replica.
@@ -75,13 +79,17 @@ func (d directories) fixMisplaced(view metadata.BrokerView) string {
 	for _, r := range misplaced[:min(len(misplaced), maxDeclared)] {
 		names = append(names, r.name())
 	}
-	move := fmt.Sprintf("stop the service, move only these partitions from %s into a directory of log.dirs, "+
+	fix := fmt.Sprintf("stop the service, move only these partitions from %s into a directory of log.dirs, "+
 		"and run the command again: %s", d.MetadataDir, strings.Join(names, " "))
 	copies := slices.DeleteFunc(replicasOf(view), func(r replica) bool { return !d.hasUnloaded(r) })
-	if len(copies) > len(misplaced) { // Kafka would load the leftovers too
-		return move
+	if len(copies) == len(misplaced) { // otherwise Kafka would load the leftovers too
+		fix = fmt.Sprintf("undo the change: put %s back into log.dirs, and run the command again\nor %s", d.MetadataDir, fix)
 	}
-	return fmt.Sprintf("undo the change: put %s back into log.dirs, and run the command again\nor %s", d.MetadataDir, move)
+	if lacksDirectoryIDs(view) {
+		return fmt.Sprintf("only if %s was in log.dirs at the last start, %s\notherwise these copies are outdated: "+
+			"move them out of all log directories, and run the command again", d.MetadataDir, fix)
+	}
+	return fix
 }
 
 // keepingPartitions completes a fix that may change metadata.log.dir. The node would then no longer see a directory

@@ -6,9 +6,12 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/google/uuid"
+
 	"kstorage/checkpoint"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/storage/logdir"
 )
 
 // reserveD1 makes d1 a directory for metadata alone. a-0 stays there.
@@ -33,9 +36,18 @@ func TestOnlyAMisplacedReplicaIsToBeMoved(t *testing.T) {
 		{"not yet reported", func(b *usedBroker) { b.assign("a", metadata.UnassignedDirectory, 1) }, outside},
 		{"beside a leftover, with which Kafka would stop", func(b *usedBroker) { b.mkdir("d1/b-0") }, outside + move},
 		{"copied", func(b *usedBroker) { b.mkdir("d2/a-0") }, `nothing\n[^\n]*new directory id: a-0[^\n]*once more$`},
+		{"copied in part", func(b *usedBroker) {
+			b.write("d1/a-0/0.log", "records")
+			b.write("d2/a-0/0.log", "rec")
+		}, `error.*d2/a-0 is an incomplete copy.* 3 of 7 bytes`},
+		{"no directory ids", func(b *usedBroker) {
+			b.register()
+			b.assign("a", uuid.Nil, 1)
+		}, outside + `only if [^\n]* was in log.dirs at the last start, undo.*\notherwise these copies are outdated`},
 		{"leftover", func(b *usedBroker) {
 			b.register(b.ids[1])
 			b.assign("a", b.ids[1], 1, 2)
+			b.write("d1/a-0/0.log", "expired records")
 			b.mkdir("d2/a-0")
 		}, `nothing$`},
 		{"leftover of a replica that another broker has taken", func(b *usedBroker) {
@@ -128,11 +140,29 @@ func TestSecondMetadataLog(t *testing.T) {
 	}
 }
 
-func TestLogOfAnotherNodeGetsNoAdvice(t *testing.T) {
-	b := newUsedBroker(t, "broker,controller")
-	b.move(checkpoint.MetadataDir, "m", "d2")
-	b.write("d2/meta.properties", "version=1\nnode.id=2\ncluster.id="+testCluster)
-	b.expect(b.options(), `error\nStored node id 2 `)
+func TestDoubtfulLogIsNotAdvised(t *testing.T) {
+	const ofNode2 = "version=1\nnode.id=2\ncluster.id=" + testCluster
+	for want, change := range map[string]func(*usedBroker){
+		`Stored node id 2 `: func(b *usedBroker) { b.write("d2/meta.properties", ofNode2) },
+		`[^\n]*d2 has no meta.properties$`: func(b *usedBroker) {
+			b.remove("d2/meta.properties")
+			b.write("d2/"+logdir.MarkerName, ofNode2)
+			b.write(logName+"/"+checkpoint.ZeroName, "")
+		},
+		`.*is a copy from another node`: func(b *usedBroker) { b.remove("d2/meta.properties") },
+		`[^\n]*m/meta.properties[^\n]*$`: func(b *usedBroker) {
+			b.remove("m/meta.properties")
+			b.mkdir("m/meta.properties")
+		},
+		`.*first check whether the log is in [^\n]*d2`: (*usedBroker).failD2,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newUsedBroker(t, "broker,controller")
+			b.move(checkpoint.MetadataDir, "m", "d2")
+			change(b)
+			b.expect(b.options(), `error\n`+want)
+		})
+	}
 }
 
 func TestFailedRunKeepsItsWarnings(t *testing.T) {

@@ -80,6 +80,9 @@ func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 	view, known := log.view.Get()
 	if known && !log.skipped.Replicas {
 		n.warnOfCopiedDisks(view)
+		if err := n.dirs.refusePartialCopies(view); err != nil {
+			return Result{}, err
+		}
 	}
 	hasReplicas := n.dirs.hasReplicas(log, n.Config.NodeID)
 	if !hasReplicas.IsYes() && !n.AcceptLostReplicas && !n.wasAccepted(log) {

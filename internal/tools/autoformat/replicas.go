@@ -112,14 +112,13 @@ func (n *node) warnOfOtherDisk(view metadata.BrokerView) {
 	lost := n.dirs.lostReplicas(view)
 	otherDisk := n.dirs.lacksUnexplainedDisk(view, lost)
 	lost = slices.DeleteFunc(lost, func(r replica) bool { return !r.isOnlyOne() || r.NeverLed() })
-	hasExisted := !n.dirs.hasHeld(lost).IsNo() || slices.ContainsFunc(lost, n.dirs.hasUnloaded)
 	switch {
 	case otherDisk && len(lost) > 0:
 		n.warn("the cluster knows broker %d with another disk, which had the only replica of %s. These partitions start "+
 			"empty. If that disk is not lost, mount it instead", id, abbreviate(lost))
 	case otherDisk:
 		n.warn("the cluster knows broker %d with another disk. If that disk is still in use, mount it instead", id)
-	case len(lost) > 0 && n.dirs.failedDisks() == 0 && hasExisted:
+	case len(lost) > 0 && n.dirs.failedDisks() == 0 && !n.dirs.hasHeld(lost).IsNo():
 		n.warn("broker %d has lost the only replica of %s. These partitions start empty", id, abbreviate(lost))
 	}
 }
