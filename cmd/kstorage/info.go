@@ -10,11 +10,13 @@ import (
 	"github.com/google/uuid"
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/installed"
@@ -110,6 +112,14 @@ func (s *session) printInfo(node infoNode, ensemble metaprops.Ensemble, report m
 		s.Warn(unreadable.Error() + "; the bootstrap metadata was not checked")
 		unreadable = nil
 	}
+	if failed, ok := errors.AsType[*checkpoint.CorruptError](unreadable); ok {
+		if newer := storedlog.NewerBootstrap(disk.OS, failed.File); newer != nil {
+			s.Warn(newer.What + "; " + newer.Fix)
+			unreadable = nil
+		}
+	}
+	firstVersion, _ := bootstrap.FirstVersion()
+	s.WarnAll(metadata.NewerWarnings(firstVersion))
 	result := infoResult{
 		Document:       s.Document(),
 		NodeID:         node.id,

@@ -125,7 +125,7 @@ func Salvage(fsys disk.FS, path string, progress Progress) (*Copy, error) {
 		case errors.Is(err, fs.ErrPermission):
 			fix = "run the command as root"
 		case errors.Is(err, errNewerKafka):
-			fix = fixRelease + "; the log is intact, so keep it"
+			fix = metadata.FixNewer + "; the log is intact, so keep it"
 		}
 		return nil, &problem.Problem{What: "cannot read the metadata log in " + path, Where: err.Error(), Fix: fix, Err: err}
 	}
@@ -250,8 +250,6 @@ func (c *Copy) open(fsys disk.FS, progress Progress) (*raftlog.Log, raft.Recover
 	}
 }
 
-const fixRelease = "use the release of kstorage that matches the cluster"
-
 var errNewerKafka = errors.New("only a newer Kafka writes that")
 
 // checkRelease fails if a log that cannot be opened is intact, but too new. An unknown control record or version of
@@ -343,8 +341,12 @@ func (c *Copy) setReplayErr(err error) {
 		return
 	}
 	c.ReplayErr = err
+	fix := "use the release of kstorage that matches the cluster"
+	if metadata.IsNewer(err) {
+		fix = metadata.FixNewer
+	}
 	c.problem("the metadata cannot be read to its end", err.Error(),
-		fixRelease+"; if Apache Kafka cannot read it either, use another node's copy")
+		fix+"; if Apache Kafka cannot read it either, use another node's copy")
 }
 
 func (c *Copy) mark(b *record.Batch) {

@@ -27,7 +27,7 @@ func TestLogOfANewerKafkaIsNotCorrupt(t *testing.T) {
 		}
 		synctest.Test(t, func(t *testing.T) {
 			_, err := Salvage(disk.OS, path, nil)
-			if p, ok := errors.AsType[*problem.Problem](err); !ok || !strings.HasPrefix(p.Fix, fixRelease) {
+			if p, ok := errors.AsType[*problem.Problem](err); !ok || !strings.HasPrefix(p.Fix, "upgrade kstorage") {
 				t.Errorf("%s: got %v, want the advice to use another release", name, err)
 			}
 		})

@@ -30,12 +30,17 @@ var callsOnNewerLog = []newerCall{
 	{"kstorage format --auto $C", 0, "already formatted"},
 	{"kstorage info $C", 0, noWarning},
 	{"kstorage start $C", 1, advises},
+	{"kstorage start $C --dry-run", 1, advises},
+	{"kstorage check data", 1, advises},
+	{"kstorage dump --state data", 1, advises},
+	{"kstorage recover $C", 1, advises},
 }
 
 // The same for a zero checkpoint.
 var callsOnNewerBootstrap = []newerCall{
 	{"$FORMAT -g", 0, noWarning},
 	{"kstorage format --auto $C", 0, "already formatted"},
+	{"kstorage info $C", 0, advises},
 	{"kstorage start $C", 1, advises},
 	{"kstorage start $C --dry-run", 1, advises},
 }

@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/backup"
 	"kstorage/internal/tools/remote"
@@ -90,7 +91,7 @@ func (n *joiningNode) join(cluster *backup.Backup, address string) (Result, erro
 	level := levelOf(cluster)
 	lacksID := isBrokerWithoutID(n.Config, n.dirs)
 	if lacksID && level.SupportsClusterID() {
-		return n.leaveWithoutID()
+		return n.leaveWithoutID(level)
 	}
 	o := n.joinOptions(id)
 	if n.Format.ClusterID == nil {
@@ -193,12 +194,12 @@ func (n *node) controllerAt(address string) shell.Target {
 
 func kafkaCannotJoin(level features.MetadataVersion, conf *config.Config) string {
 	return fmt.Sprintf("Kafka nodes cannot join at the cluster's metadata.version %s. Before you start one, run %s",
-		level, downgradeCommand(conf))
+		level, downgradeCommand(level, conf))
 }
 
 // downgradeCommand names the node's configuration, which has the addresses and the credentials.
-func downgradeCommand(conf *config.Config) string {
-	return conf.Arguments.Kfeatures("downgrade", "--release-version", features.BaseOfKIP1262.Release(), "--wait").String()
+func downgradeCommand(level features.MetadataVersion, conf *config.Config) string {
+	return conf.Arguments.Kfeatures("downgrade", "--release-version", level.Release(), "--wait").String()
 }
 
 // atLevel makes o write files that are readable by every server that supports this level. It drops the levels of o,
@@ -206,6 +207,7 @@ func downgradeCommand(conf *config.Config) string {
 func atLevel(o format.Options, level features.MetadataVersion) (format.Options, error) {
 	o.Release = 0
 	o.Features = nil
+	o.Warnings = slices.Concat(o.Warnings, metadata.NewerWarnings(level))
 	if !level.Production() || level.SupportsClusterID() {
 		return o, nil
 	}

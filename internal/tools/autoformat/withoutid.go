@@ -14,7 +14,7 @@ import (
 	"kstorage/metaprops"
 )
 
-// A broker that was formatted without a cluster id learns the id only at features.KIP1262. In any other cluster no
+// A broker that was formatted without a cluster id learns the id only from ClusterIdRecord. In any other cluster no
 // server starts on its files, so it joins as an empty broker does, and keeps its directory ids.
 
 // isBrokerWithoutID reports whether the node is only a broker, and a formatted directory of it has no cluster id.
@@ -43,12 +43,12 @@ func lacksOnlyID(err error) bool {
 }
 
 // leaveWithoutID only formats the new directories of a broker whose server learns the id.
-func (n *joiningNode) leaveWithoutID() (Result, error) {
+func (n *joiningNode) leaveWithoutID(level features.MetadataVersion) (Result, error) {
 	if !n.Kstorage {
 		if isForKafka(n.Format) {
-			return Result{}, cannotLearnID(n.Config)
+			return Result{}, cannotLearnID(level, n.Config)
 		}
-		n.warn("%s", learnsID(n.Config))
+		n.warn("%s", learnsID(level, n.Config))
 	}
 	o := n.addOptions()
 	o.ClusterID = nil
@@ -59,17 +59,17 @@ func (n *joiningNode) leaveWithoutID() (Result, error) {
 
 func isForKafka(o format.Options) bool { return o.Server != nil || o.Kafka >= format.KafkaLikely }
 
-func learnsID(conf *config.Config) string {
+func learnsID(level features.MetadataVersion, conf *config.Config) string {
 	return fmt.Sprintf("the broker has no cluster id. kstorage start learns it, but Kafka cannot join at the cluster's "+
-		"metadata.version %s. For Kafka, run format again after: %s", features.KIP1262, downgradeCommand(conf))
+		"metadata.version %s. For Kafka, run format again after: %s", level, downgradeCommand(level, conf))
 }
 
-func cannotLearnID(conf *config.Config) error {
+func cannotLearnID(level features.MetadataVersion, conf *config.Config) error {
 	return &problem.Problem{
 		What: fmt.Sprintf("broker %d has no cluster id, and Kafka cannot join at the cluster's metadata.version %s",
-			conf.NodeID, features.KIP1262),
+			conf.NodeID, level),
 		Fix: "if the server is kstorage, it needs no more formatting\n" +
-			"for Kafka, run format again after: " + downgradeCommand(conf),
+			"for Kafka, run format again after: " + downgradeCommand(level, conf),
 	}
 }
 
@@ -94,9 +94,9 @@ func (q Quorum) completeWithoutID(ctx context.Context, o format.Options) (format
 	}
 	if found.level.SupportsClusterID() {
 		if isForKafka(o) {
-			return o, cannotLearnID(q.Config)
+			return o, cannotLearnID(found.level, q.Config)
 		}
-		o.Warnings = append(o.Warnings, learnsID(q.Config))
+		o.Warnings = append(o.Warnings, learnsID(found.level, q.Config))
 		o.Kafka = format.KafkaUnexpected // learnsID has the better advice
 		return o, nil
 	}

@@ -11,18 +11,23 @@ import (
 	"kstorage/internal/tools/health"
 )
 
-// The two ends of the step that adds the cluster id to the metadata, or drops it (KIP-1262).
-var (
-	withClusterID    = features.Level{Name: features.MetadataVersionName, Level: int16(features.KIP1262)}
-	withoutClusterID = features.Level{Name: features.MetadataVersionName, Level: int16(features.BaseOfKIP1262)}
-)
+// versionIn returns the metadata.version among the levels, or 0.
+func versionIn(levels []features.Level) features.MetadataVersion {
+	return features.MetadataVersion(health.LevelOf(levels, features.MetadataVersionName).Level)
+}
 
-// ExcludesKafka reports whether the levels have the metadata.version at which Apache Kafka cannot join.
-func ExcludesKafka(levels []features.Level) bool { return slices.Contains(levels, withClusterID) }
+// ExcludesKafka reports whether the levels have a metadata.version at which Apache Kafka cannot join.
+func ExcludesKafka(levels []features.Level) bool { return versionIn(levels).SupportsClusterID() }
 
-// DropsClusterID reports whether the wanted levels take a cluster with the present levels from 4.4-KIP1262 to 4.4-IV2.
+// DropsClusterID reports whether the wanted levels drop the cluster id from the metadata (KIP-1262).
 func DropsClusterID(present, wanted []features.Level) bool {
-	return ExcludesKafka(present) && slices.Contains(wanted, withoutClusterID)
+	return versionIn(present).DropsClusterID(versionIn(wanted))
+}
+
+// mayDropClusterID reports whether they do so for any present levels.
+func mayDropClusterID(wanted []features.Level) bool {
+	version := versionIn(wanted)
+	return version.WithClusterID().DropsClusterID(version)
 }
 
 // Downgrade is what kfeatures downgrade is asked to do. Its methods add the steps that a downgrade to a release, or
@@ -42,7 +47,7 @@ type Downgrade struct {
 func (d Downgrade) Prepare(ctx context.Context, c *Cluster) (before, levels []features.Level, err error) {
 	levels = slices.Clone(d.Levels)
 	t := updateTask
-	if d.OfRelease || slices.Contains(levels, withoutClusterID) { // the next steps depend on the description
+	if d.OfRelease || mayDropClusterID(levels) { // the next steps depend on the description
 		t = describeTask
 	}
 	present, err := c.Features().describe(ctx, t, AnyNode)
@@ -62,9 +67,9 @@ func (d Downgrade) Prepare(ctx context.Context, c *Cluster) (before, levels []fe
 	return present.Levels, levels, err
 }
 
-// WaitForFiles waits until every node has rewritten its files, if the downgrade goes to 4.4-IV2.
+// WaitForFiles waits until every node has rewritten its files, if the downgrade may have dropped the cluster id.
 func (d Downgrade) WaitForFiles(ctx context.Context, c *Cluster) error {
-	if !slices.Contains(d.Levels, withoutClusterID) {
+	if !mayDropClusterID(d.Levels) {
 		return nil
 	}
 	return c.Features().WaitDowngraded(ctx)
