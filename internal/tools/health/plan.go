@@ -385,6 +385,12 @@ func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 					n.ID, unsupported, n.release()),
 				Fix: p.remedy(n, t.Version),
 			})
+		case unchecked && p.HasAllRegistrations.IsYes() && p.Watch.IsUp(n.ID):
+			all = append(all, &problem.Problem{
+				What: fmt.Sprintf("voter %d has not registered, although it fetches, so its release is not known", n.ID),
+				Fix: fmt.Sprintf("if that lasts, restart it (KAFKA-20247), but first check: %v",
+					p.Connection.Kstorage("status", "--can-stop", fmt.Sprint(n.ID))),
+			})
 		case unchecked && p.HasAllRegistrations.IsYes():
 			all = append(all, &problem.Problem{
 				What: fmt.Sprintf("voter %d has not registered, so its release is not known", n.ID),

@@ -85,7 +85,8 @@ func TestLatest(t *testing.T) {
 			v.Node(5).Newest = evidence.Of(features.NewestRelease().DefaultVersion(true))
 			v.Node(5).File = evidence.Of(Settings{MinISR: 2, UnstableLevels: true})
 		}, all, ""},
-		"a voter has not registered": {func(v *View) { *v.Node(3) = Node{ID: 3} }, "[]", "voter 3 has not registered"},
+		"a voter has not registered": {func(v *View) { *v.Node(3) = Node{ID: 3} }, "[]",
+			"voter 3 has not registered, although it fetches"},
 		"no controller can register": {func(v *View) {
 			throughBroker(v)
 			at(v, "3.6")
