@@ -21,6 +21,8 @@ func (s *session) levels(o *changeOptions) ([]features.Level, error) {
 		return s.namedLevels(o)
 	case s.Command == disable:
 		return nil, cli.Usage("nothing to disable: --feature is required")
+	case s.Command == upgrade:
+		return nil, cli.Usage("nothing to upgrade: --latest, --release-version or --feature is required")
 	}
 	return nil, cli.Usage("nothing to %s: --release-version or --feature is required", s.Command)
 }
