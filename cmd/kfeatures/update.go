@@ -53,7 +53,7 @@ func (s *session) lower(ctx context.Context, o *changeOptions, cluster *client.C
 		kind = client.UnsafeDowngrade
 	}
 	u := levelUpdate{before: before, wanted: wanted}
-	u.Refused, u.Err = cluster.Features().Update(ctx, wanted, kind, o.dryRun.On)
+	u.Outcome = o.downgradeTo(wanted).Run(ctx, cluster, kind, o.dryRun.On)
 	return s.report(ctx, o, cluster, u)
 }
 
@@ -125,16 +125,15 @@ func (s *session) report(ctx context.Context, o *changeOptions, cluster *client.
 func (s *session) wait(
 	ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level, document updateResult,
 ) (err error) {
-	nodes, waitErr := s.awaitNodes(ctx, o, cluster, wanted)
+	reported, waitErr := s.awaitNodes(ctx, o, cluster, wanted)
 	if waitErr != nil {
 		s.Note("The levels are changed, but not every node reports them yet.")
-		nodes = nil
 	}
 	if s.JSON {
-		document.Nodes = nodes
+		document.Nodes = reported.Nodes
 		err = s.printUpdate(document, "")
 	} else if waitErr == nil {
-		err = s.Result(nil, reportedText(cluster.NodeKind(), nodes))
+		err = s.Result(nil, reportedText(cluster.NodeKind(), reported))
 	}
 	return errors.Join(err, s.explain(waitErr))
 }
@@ -142,16 +141,17 @@ func (s *session) wait(
 // awaitNodes returns the nodes when all report the levels.
 func (s *session) awaitNodes(
 	ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level,
-) ([]client.Node, error) {
+) (client.Reported, error) {
 	if s.Command == downgrade {
 		if err := o.downgradeTo(wanted).WaitForFiles(ctx, cluster); err != nil {
-			return nil, err
+			return client.Reported{}, err
 		}
 	}
-	nodes, gone, err := cluster.Features().Wait(ctx, wanted)
-	for _, n := range gone {
+	reported, err := cluster.Features().Wait(ctx, wanted)
+	s.WarnAll(reported.Unseen)
+	for _, n := range reported.Gone {
 		s.Warn(fmt.Sprintf("%v is down and is not a voter, so the command did not wait for it; "+
 			"if it is gone for good, run: %v", n, s.Connection().Kstorage("unregister", fmt.Sprint(n.ID))))
 	}
-	return nodes, err
+	return reported, err
 }

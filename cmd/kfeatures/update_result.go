@@ -26,9 +26,12 @@ func outcomeLine(command string, l features.Level, dryRun bool, refused error) s
 	return fmt.Sprintf("%s was %sd%s.\n", l.Name, command, to)
 }
 
-func reportedText(kind string, nodes []client.Node) string {
+func reportedText(kind string, reported client.Reported) string {
+	if len(reported.Unseen) > 0 {
+		kind = "listed " + kind
+	}
 	var names []string
-	for _, n := range nodes {
+	for _, n := range reported.Nodes {
 		names = append(names, fmt.Sprintf("%d at %s", n.ID, n.Address))
 	}
 	return "Reported by every " + kind + ": " + strings.Join(names, ", ") + ".\n"

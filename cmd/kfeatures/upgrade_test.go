@@ -74,10 +74,8 @@ func TestUpgradeWithLateVoter(t *testing.T) {
 
 func TestLatestWithLateVoter(t *testing.T) {
 	for options, want := range map[string]string{
-		"":               "The upgrade is blocked",
-		" --timeout 15s": "The upgrade is blocked",
-		" --timeout 30s": "metadata.version was upgraded",
-		" --wait":        "metadata.version was upgraded",
+		"":        "The upgrade is blocked",
+		" --wait": "metadata.version was upgraded",
 	} {
 		withRealQuorum(t, 3, func(t *testing.T, q *realQuorum) {
 			q.format(features.OldestRelease().DefaultVersion(false))
@@ -86,11 +84,7 @@ func TestLatestWithLateVoter(t *testing.T) {
 			q.kfeatures("describe").require(t, 0)
 			late := time.AfterFunc(20*time.Second, func() { q.voters[2].start(disk.OS) })
 			defer late.Stop()
-			got := q.kfeatures("upgrade --latest" + options)
-			got.require(t, 0, want)
-			if strings.Contains(got.stderr, "waiting") {
-				t.Errorf("%q: %+v", options, got)
-			}
+			q.kfeatures("upgrade --latest"+options).require(t, 0, want)
 		})
 	}
 }

@@ -8,28 +8,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/features"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/controller"
-	"kstorage/internal/tools/remote"
 )
 
 var errDowngradePending = errors.New("not finished")
 
-// WaitRegistered waits while the cluster would refuse a downgrade because a voter has not registered. The voters of a
-// new cluster register a moment after they are ready. Other refusals are left for Update to report.
-func (f Features) WaitRegistered(ctx context.Context, levels []features.Level) error {
-	return f.cluster.retry(ctx, updateTask, func(ctx context.Context) error {
-		_, err := f.validateDowngrade(ctx, levels)
-		refusal, isRefusal := errors.AsType[*remote.Refusal](err)
-		switch {
-		case !isRefusal || f.cluster.policy(updateTask).retries(err):
-			return err
-		case awaitsRegistration(refusal):
-			return pendingError{refusal}
-		}
-		return nil
-	})
+// Run sends the downgrade, and waits if the leader lacks the registration of a voter. The levels are from Prepare.
+func (d Downgrade) Run(ctx context.Context, c *Cluster, kind UpgradeType, validateOnly bool) Outcome {
+	send := func() Outcome { return c.Features().update(ctx, d.Levels, kind, validateOnly) }
+	wait := voterWait{cluster: c, levels: d.Levels, kind: kind, wait: d.Wait, send: send}
+	return wait.run(ctx)
 }
 
 // WaitDowngraded waits until every registered controller and broker has rewritten its files after a downgrade from
@@ -45,7 +34,7 @@ func (f Features) WaitDowngraded(ctx context.Context) error {
 }
 
 func (f Features) checkDowngraded(ctx context.Context) error {
-	r, err := f.validateDowngrade(ctx, nil)
+	r, err := f.validateDowngrade(ctx)
 	if err != nil {
 		return err
 	}
@@ -60,12 +49,12 @@ func (f Features) checkDowngraded(ctx context.Context) error {
 }
 
 // validateDowngrade sends a downgrade that changes nothing.
-func (f Features) validateDowngrade(ctx context.Context, to []features.Level) (*kmsg.UpdateFeaturesResponse, error) {
+func (f Features) validateDowngrade(ctx context.Context) (*kmsg.UpdateFeaturesResponse, error) {
 	c := f.cluster
 	n, err := c.discovery.responsible(ctx)
 	if err != nil {
 		return nil, err
 	}
-	q := updateRequest(to, SafeDowngrade, true, c.options.Settings.RequestTimeout)
+	q := updateRequest(nil, SafeDowngrade, true, c.options.Settings.RequestTimeout)
 	return query[*kmsg.UpdateFeaturesResponse](ctx, c, n, q)
 }

@@ -11,52 +11,77 @@ import (
 	"kstorage/internal/tools/health"
 )
 
-// Wait waits until every broker, or with Options.Controllers every controller, reports these levels, and returns these
-// nodes. It does not wait for fenced brokers, nor for the controllers in gone: they are registered, but are down and
-// not voters.
-func (f Features) Wait(ctx context.Context, levels []features.Level) (nodes, gone []Node, err error) {
+// Reported is the result of a wait for levels.
+type Reported struct {
+	Nodes  []Node   // that report the levels
+	Gone   []Node   // the controllers that are registered, but are down and not voters
+	Unseen []string // warnings about voters that may be missing from Nodes
+}
+
+// Wait waits until every unfenced broker reports these levels. With Options.Controllers, it waits instead for all
+// voters, and for the other controllers that are up.
+func (f Features) Wait(ctx context.Context, levels []features.Level) (Reported, error) {
 	c := f.cluster
-	onlyBehind := false // the last attempt has failed only for nodes that do not report the levels
-	err = c.retry(ctx, task{doing: "confirm the levels on every " + c.NodeKind()}, func(ctx context.Context) error {
-		n, err := c.discovery.find(ctx)
-		if err != nil {
-			if !expired(ctx) {
-				onlyBehind = false
-			}
-			return err
-		}
-		nodes = n.members()
-		if len(nodes) == 0 {
-			return pendingf("%v knows no nodes", n)
-		}
-		if c.options.Controllers && !onlyBehind {
-			gone = c.Quorum().goneControllers(ctx, nodes)
-		}
-		nodes = slices.DeleteFunc(nodes, func(m Node) bool {
-			return slices.ContainsFunc(gone, func(g Node) bool { return g.ID == m.ID })
-		})
-		if err := f.checkNodes(ctx, nodes, levels); err != nil {
-			onlyBehind = true
-			return pendingError{err}
-		}
-		goneIsOld := onlyBehind && len(gone) > 0
-		if goneIsOld {
-			onlyBehind = false
-			return pendingf("a controller that was down may have started meanwhile")
-		}
-		if c.options.Controllers {
-			onlyBehind = false
-			return f.checkMembers(ctx, n)
-		}
-		return nil
-	})
+	w := levelWait{cluster: c, levels: levels, listing: newListingCheck(c)}
+	err := c.retry(ctx, task{doing: "confirm the levels on every " + c.NodeKind()}, w.attempt)
 	if err == nil {
-		return nodes, gone, nil
+		return w.Reported, nil
 	}
-	if onlyBehind {
+	if w.onlyBehind {
 		setFix(err, "start the nodes that do not report the levels, or check their logs; to wait longer, pass --timeout")
 	}
-	return nil, nil, err
+	return Reported{}, err
+}
+
+// levelWait is one run of Wait.
+type levelWait struct {
+	Reported   // by the last attempt
+	cluster    *Cluster
+	levels     []features.Level
+	listing    *listingCheck
+	onlyBehind bool // the last attempt has failed only for nodes that do not report the levels
+}
+
+func (w *levelWait) attempt(ctx context.Context) error {
+	c := w.cluster
+	n, err := c.discovery.find(ctx)
+	if err != nil {
+		return w.noteFailure(ctx, err)
+	}
+	if len(n.members()) == 0 {
+		return pendingf("%v knows no nodes", n)
+	}
+	if c.options.Controllers && !w.onlyBehind {
+		w.Gone = c.Quorum().goneControllers(ctx, n.members())
+	}
+	w.Nodes = slices.DeleteFunc(n.members(), func(m Node) bool {
+		return slices.ContainsFunc(w.Gone, func(g Node) bool { return g.ID == m.ID })
+	})
+	if err := c.Features().checkNodes(ctx, w.Nodes, w.levels); err != nil {
+		w.onlyBehind = true
+		return pendingError{err}
+	}
+	if !c.options.Controllers {
+		return nil
+	}
+	w.Unseen, err = w.listing.check(ctx, n)
+	if err != nil {
+		return w.noteFailure(ctx, err)
+	}
+	goneIsOld := w.onlyBehind && len(w.Gone) > 0
+	w.onlyBehind = false
+	if goneIsOld {
+		return pendingf("a controller that was down may have started meanwhile")
+	}
+	return c.Features().checkMembers(ctx, n)
+}
+
+// noteFailure updates onlyBehind, unless the timeout has cut the attempt short. It returns err.
+func (w *levelWait) noteFailure(ctx context.Context, err error) error {
+	if !expired(ctx) {
+		w.onlyBehind = errors.As(err, new(unlistedError))
+	}
+	return err
 }
 
 // checkMembers returns an error if the cluster now lists a node that n did not. n may have been behind, and have lacked

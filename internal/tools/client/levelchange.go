@@ -39,7 +39,6 @@ type Downgrade struct {
 }
 
 // Prepare returns the levels that the cluster has, and the levels to send. It returns the latter also beside an error.
-// With Wait, a downgrade from 4.4-KIP1262 first waits until the voters have registered.
 //
 // Unlike Kafka, it leaves out the levels of a release that the cluster has not reached, such as kraft.version=1 with a
 // static quorum, and the features that it does not know, such as share.version on Kafka 4.0. The cluster would refuse
@@ -61,10 +60,7 @@ func (d Downgrade) Prepare(ctx context.Context, c *Cluster) (before, levels []fe
 			return !isKnown || !present.Finalized(l.Name).Includes(l)
 		})
 	}
-	if DropsClusterID(present.Levels, levels) && d.Wait {
-		err = c.Features().WaitRegistered(ctx, levels)
-	}
-	return present.Levels, levels, err
+	return present.Levels, levels, nil
 }
 
 // WaitForFiles waits until every node has rewritten its files, if the downgrade may have dropped the cluster id.

@@ -98,9 +98,9 @@ func TestWaitDoesNotCallAControllerGoneThatIsBack(t *testing.T) {
 			upgraded := speaks(t, quorumAPIs, respond, reportLevel)
 			late := until(start.Add(10*time.Second), speaks(t, quorumAPIs, respond), upgraded)
 			c := m.client(network{"c1:1": upgraded, "c2:1": late, "c3:1": upgraded}, "c1:1")
-			nodes, gone, err := c.Features().Wait(t.Context(), []features.Level{level})
-			if err != nil || len(gone) != wantGone || len(nodes) != 3-wantGone {
-				t.Errorf("back in %v: %v, gone %v, %v", backIn, nodes, gone, err)
+			got, err := c.Features().Wait(t.Context(), []features.Level{level})
+			if err != nil || len(got.Gone) != wantGone || len(got.Nodes) != 3-wantGone {
+				t.Errorf("back in %v: %v, gone %v, %v", backIn, got.Nodes, got.Gone, err)
 			}
 		})
 	}

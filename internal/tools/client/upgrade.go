@@ -63,11 +63,8 @@ type Raise struct {
 // Run sends the upgrade, and waits if the leader has not heard from each voter yet. v is from ViewBeforeUpgrade or
 // PlanLatest.
 func (r Raise) Run(ctx context.Context, c *Cluster, v *health.View) Outcome {
-	outcome := r.send(ctx, c.Features(), v)
-	if !slices.ContainsFunc(outcome.Refused, awaitsVoter) {
-		return outcome
-	}
-	wait := voterWait{raise: r, cluster: c, view: v, outcome: outcome}
+	send := func() Outcome { return r.send(ctx, c.Features(), v) }
+	wait := voterWait{cluster: c, levels: r.Levels, kind: Upgrade, wait: r.Wait, send: send, view: v}
 	return wait.run(ctx)
 }
 

@@ -6,40 +6,50 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"kstorage/features"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/health"
 )
 
-// voterReportTime is how long an upgrade waits for voters that fetch, if the user has not asked for a wait.
+// voterReportTime is how long a voter that fetches may take to register, and to report its versions to the leader.
 const voterReportTime = 10 * time.Second
 
-// voterWait repeats an upgrade that the leader refuses until it has heard from each voter. A voter registers after its
+// voterWait repeats an update that the leader refuses until it has heard from each voter. A voter registers after its
 // start, and reports its support of kraft.version to each new leader, which takes Kafka some seconds.
 //
-// Unlike Kafka, whose tool fails. The wait only follows a refusal, so it never delays or stops another upgrade.
+// Unlike Kafka, whose tool fails. The wait only follows a refusal, so it never delays or stops another update.
 type voterWait struct {
-	raise   Raise
 	cluster *Cluster
-	view    *health.View // from before the upgrade
-	outcome Outcome      // so far
+	levels  []features.Level
+	kind    UpgradeType
+	wait    bool           // the user has passed --wait
+	send    func() Outcome // sends the update that the user has asked for
+	view    *health.View   // from before an upgrade; nil for a downgrade
 
+	outcome     Outcome       // so far
 	watch       *health.Watch // nil until the leader has described the quorum
 	sawReleases bool          // the client has looked for old voters
 }
 
 // usesFullTimeout reports whether the user has asked for a wait, which then also covers a voter that is down.
-func (w *voterWait) usesFullTimeout() bool { return w.raise.Wait || w.cluster.options.FullTimeout }
+func (w *voterWait) usesFullTimeout() bool { return w.wait || w.cluster.options.FullTimeout }
 
-// run returns the last outcome. Only validations are repeated, so the end of the wait leaves no change in doubt.
+// run sends the update, and returns the last outcome. Only validations are repeated, so the end of the wait leaves no
+// change in doubt.
 func (w *voterWait) run(ctx context.Context) Outcome {
+	w.outcome = w.send()
+	if !slices.ContainsFunc(w.outcome.Refused, awaitsVoter) {
+		return w.outcome
+	}
 	limited := *w.cluster // shares the connections
 	if !w.usesFullTimeout() && limited.Remaining() > voterReportTime {
 		limited.deadline = time.Now().Add(voterReportTime)
 	}
 	// The error of retry adds nothing to the outcome.
 	limited.retry(ctx, updateTask, func(limitedCtx context.Context) error {
-		refused, err := limited.Features().Update(limitedCtx, w.raise.Levels, Upgrade, true)
+		refused, err := limited.Features().Update(limitedCtx, w.levels, w.kind, true)
 		if err != nil {
 			w.noteFailure(err)
 			return nil
@@ -47,7 +57,7 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 		if slices.ContainsFunc(refused, awaitsVoter) {
 			w.renewRefusals(refused)
 		} else {
-			w.outcome = w.raise.send(ctx, w.cluster.Features(), w.view)
+			w.outcome = w.send()
 		}
 		i := slices.IndexFunc(w.outcome.Refused, awaitsVoter)
 		if i < 0 || !w.mayPass(limitedCtx, &limited) {
@@ -65,7 +75,7 @@ func (w *voterWait) noteFailure(err error) {
 	}
 }
 
-// renewRefusals takes the reasons of a validation, which may name another voter. Levels that Kafka 3.9 has raised stay
+// renewRefusals takes the reasons of a validation, which may name another voter. Levels that Kafka 3.9 has changed stay
 // without a reason.
 func (w *voterWait) renewRefusals(refused []error) {
 	for i, refusal := range refused {
@@ -78,7 +88,7 @@ func (w *voterWait) renewRefusals(refused []error) {
 // mayPass reports whether the wait goes on. It names the voters at fault in the outcome, because Kafka has one text for
 // new, old and stopped voters. What the client cannot see does not end the wait.
 func (w *voterWait) mayPass(ctx context.Context, c *Cluster) bool {
-	if !w.sawReleases && slices.ContainsFunc(w.outcome.Refused, awaitsSupport) {
+	if w.kind == Upgrade && !w.sawReleases && slices.ContainsFunc(w.outcome.Refused, awaitsSupport) {
 		w.sawReleases = true
 		if old := w.oldVoters(ctx, c); old != nil {
 			w.outcome.Obstacle = old
@@ -121,10 +131,37 @@ func (w *voterWait) oldVoters(ctx context.Context, c *Cluster) error {
 	return problem.Join(v.OldVoters())
 }
 
-// awaitRegistrations validates the present metadata.version until the leader has each voter's registration, and reports
-// whether it has. It prints nothing, because its command succeeds either way.
+// awaitRegistrations waits until each voter is listed or no longer expected, and until the leader misses no
+// registration. It reports whether that has happened in time. Through a broker, only the leader's refusal shows a
+// missing registration, so the client validates the present metadata.version.
 func awaitRegistrations(ctx context.Context, c *Cluster, v *health.View) bool {
-	quiet := *c // shares the connections
-	quiet.options.OnWait = func(string) {}
-	return quiet.Features().WaitRegistered(ctx, []features.Level{v.Level(features.MetadataVersionName)}) == nil
+	present := []features.Level{v.Level(features.MetadataVersionName)}
+	listing := newListingCheck(c)
+	err := c.retry(ctx, updateTask, func(ctx context.Context) error {
+		n, err := c.discovery.responsible(ctx)
+		if err != nil {
+			return err
+		}
+		if c.options.Controllers {
+			if _, err := listing.check(ctx, n); err != nil { // the next plan names a voter that has not registered
+				return err
+			}
+		}
+		return c.Features().checkRegistered(ctx, n, present)
+	})
+	return err == nil
+}
+
+// checkRegistered returns an error if the cluster would refuse the levels because a voter has not registered.
+func (f Features) checkRegistered(ctx context.Context, n Node, levels []features.Level) error {
+	q := updateRequest(levels, Upgrade, true, f.cluster.options.Settings.RequestTimeout)
+	response, err := ask[*kmsg.UpdateFeaturesResponse](ctx, f.cluster, n, q)
+	if err != nil {
+		return err
+	}
+	refused, err := f.refusals(n, levels, response)
+	if i := slices.IndexFunc(refused, awaitsRegistration); i >= 0 {
+		return pendingError{refused[i]}
+	}
+	return err
 }
