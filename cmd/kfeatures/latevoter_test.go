@@ -72,6 +72,7 @@ func TestWaitsCoverAllVoters(t *testing.T) {
 		{"4.1", "upgrade --release-version 4.4", raised, down, 1, true},
 		{"4.1", "upgrade --latest --wait", allReport, blocks, 0, false},
 		{"4.1", "upgrade --latest", raised, blocks, 0, false},
+		{"4.4", "upgrade --latest --wait", allReport, "WARNING: cannot confirm the levels", 0, false},
 		{"4.4", lowerOne + " --wait", allReport, down, 1, false},
 		{"4.4", lowerOne, "was downgraded to 1", down, 1, true},
 		{"4.4-KIP1262", dropID + " --wait", allReport, down, 1, false},
@@ -80,7 +81,7 @@ func TestWaitsCoverAllVoters(t *testing.T) {
 	for _, tt := range tests {
 		for _, kind := range []string{"static", "dynamic"} {
 			for _, voter := range []string{"late", "absent"} {
-				t.Run(tt.command+"/"+kind+"/"+voter, func(t *testing.T) {
+				t.Run(tt.release+" "+tt.command+"/"+kind+"/"+voter, func(t *testing.T) {
 					withRealQuorum(t, 3, func(t *testing.T, q *realQuorum) {
 						q.startTwoVoters(kind, tt.release)
 						exit, want, wait := tt.absentExit, tt.absent, timeout-2*time.Second // less the last backoff

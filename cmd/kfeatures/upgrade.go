@@ -97,14 +97,32 @@ func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster
 	s.WarnAll(v.Unseen)
 	s.WarnAll(plan.Warnings)
 	if plan.Levels == nil {
-		present := v.Level(features.MetadataVersionName)
-		outcome := "There is nothing to upgrade"
-		if len(plan.Blockers) > 0 {
-			outcome = "The upgrade is blocked"
-		}
-		return s.printUpdate(s.updateDocument(o, nil, nil),
-			fmt.Sprintf("%s: %s stays at %s.\n", outcome, present.Name, levelText(present.Name, present.Level)))
+		return s.reportUnchanged(ctx, o, cluster, plan, v.Level(features.MetadataVersionName))
 	}
 	sortLevels(plan.Levels)
 	return s.raise(ctx, o, cluster, v, plan.Levels)
+}
+
+// reportUnchanged ends an upgrade --latest that raises nothing. Scripts rely on its exit code 0, so a failed wait is
+// only a warning.
+func (s *session) reportUnchanged(
+	ctx context.Context, o *changeOptions, cluster *client.Cluster, plan *health.Plan, present features.Level,
+) error {
+	document := s.updateDocument(o, nil, nil)
+	stays := fmt.Sprintf("%s stays at %s.\n", present.Name, levelText(present.Name, present.Level))
+	if len(plan.Blockers) > 0 {
+		return s.printUpdate(document, "The upgrade is blocked: "+stays)
+	}
+	text := "There is nothing to upgrade: " + stays
+	if !o.wait.On {
+		return s.printUpdate(document, text)
+	}
+	// An earlier run may have raised the levels, and have ended before every node reported them.
+	reported, err := s.awaitNodes(ctx, o, cluster, []features.Level{present})
+	if err != nil {
+		s.Warn(strings.ReplaceAll(err.Error(), "\n", "; "))
+		return s.printUpdate(document, text)
+	}
+	document.Nodes = reported.Nodes
+	return s.printUpdate(document, text+reportedText(cluster.NodeKind(), reported))
 }
