@@ -102,7 +102,7 @@ func (s *session) planText(plan *health.Plan, command string) string {
 			state = health.Up
 		}
 		roles := cmp.Or(strings.Join(n.Roles, ","), "observer")
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", n.NodeID, roles, state, cmp.Or(n.Release, "not seen"))
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", n.NodeID, roles, state, cmp.Or(n.ReleaseText, "not seen"))
 	}
 	fmt.Fprintln(w, "\nFEATURE\tPRESENT\tNEW\tONE-WAY")
 	for _, c := range plan.Features {

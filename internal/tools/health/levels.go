@@ -217,14 +217,20 @@ func (v *View) MayClaimUnstable(n *Node) bool {
 	return known && v.Raises(metadataLevel(claimed)) && stableBelow(claimed) != claimed
 }
 
-// release returns the newest release whose metadata.version the node supports, or "" if that is not known.
+// releaseText is release for a person to read. It also says if the node goes beyond all known releases.
+func (n *Node) releaseText() string {
+	newest, _ := n.newestStable()
+	if newest > features.LatestKafka {
+		return n.release() + " or newer"
+	}
+	return n.release()
+}
+
+// release returns the newest known release whose metadata.version the node supports, or "" if that was not seen.
 func (n *Node) release() string {
 	newest, known := n.newestStable()
 	if !known {
 		return ""
-	}
-	if newest > features.LatestKafka {
-		return features.LatestKafka.Release() + " or newer"
 	}
 	for _, r := range releases() {
 		if r <= newest {

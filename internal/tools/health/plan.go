@@ -88,6 +88,8 @@ type PlanNode struct {
 	Roles   []string `json:"roles"`
 	Up      bool     `json:"up"`
 	Release string   `json:"newestRelease"` // "": not seen
+
+	ReleaseText string `json:"-"` // may add "or newer", which a script could not compare
 }
 
 // Change is the present and the new level of a feature.
@@ -310,6 +312,7 @@ func (v *View) planNode(n *Node) PlanNode {
 	node := PlanNode{NodeID: n.ID, Roles: roles, Up: v.Watch.IsUp(n.ID)}
 	if !n.RegisteredAsMigrating { // such a registration does not show the release
 		node.Release = n.release()
+		node.ReleaseText = n.releaseText()
 	}
 	return node
 }
@@ -382,7 +385,7 @@ func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 		case hasUnsupported:
 			all = append(all, &problem.Problem{
 				What: fmt.Sprintf("node %d does not support %v: its newest release is %s",
-					n.ID, unsupported, n.release()),
+					n.ID, unsupported, n.releaseText()),
 				Fix: p.remedy(n, t.Version),
 			})
 		case unchecked && p.HasAllRegistrations.IsYes() && p.Watch.IsUp(n.ID):
