@@ -12,6 +12,8 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/features"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/testing/cluster"
@@ -39,6 +41,13 @@ var newerSteps = map[string]func(*machine){
 	"record version": func(m *machine) { m.newer.Value = []byte{1, byte(record.NoOpMessage.Key), 9, 0, 0} },
 	"control record": func(m *machine) {
 		m.newer = record.Entry{Key: []byte{0, 0, 0, newerType}, Value: []byte{0, 0, 0}}
+	},
+	"registration": func(m *machine) {
+		levels := record.FeatureRange{Name: features.MetadataVersionName, MaxSupportedVersion: newerLevel}
+		registration := record.RegisterController{ControllerID: 1, Features: []record.FeatureRange{levels}}
+		value, err := registration.AppendValue(nil)
+		must(m.t, err)
+		m.newer.Value = value
 	},
 
 	"in the log":             func(m *machine) { m.write(metadataLog+"00000000000000000000.log", m.batches(0, 1)) },
@@ -110,7 +119,8 @@ func (m *machine) snapshot(epoch int32) []byte {
 	return bytes.Join([][]byte{content[:headerEnd], m.batches(1, epoch), content[footer:]}, nil)
 }
 
-// serve starts the only voter of a cluster. It supports newerLevel, and accepts each update.
+// serve starts the only voter of a cluster. It supports newerLevel, and accepts each update. Its log has m.newer.
+// It also writes the configuration of a broker for that cluster.
 func (m *machine) serve(finalized int16) {
 	fake := new(nodetest.Fake)
 	fake.Respond = func(q kmsg.Request) kmsg.Response {
@@ -120,16 +130,28 @@ func (m *machine) serve(finalized int16) {
 				features.MetadataVersionName: {7, newerLevel, finalized},
 				"group.version":              {0, 1, 1},
 			})
-			r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: kmsg.DescribeQuorum.Int16(), MaxVersion: 2})
+			r.ApiKeys = append(r.ApiKeys,
+				kmsg.ApiVersionsResponseApiKey{ApiKey: kmsg.DescribeQuorum.Int16(), MaxVersion: 2},
+				kmsg.ApiVersionsResponseApiKey{ApiKey: kmsg.Fetch.Int16(), MaxVersion: 17})
 			return r
 		case *kmsg.DescribeClusterRequest:
-			return nodetest.ClusterResponse(1, map[int32]int32{1: fake.Port()})
+			r := nodetest.ClusterResponse(1, map[int32]int32{1: fake.Port()})
+			r.ClusterID = cluster.ID
+			return r
+		case *kmsg.FetchRequest:
+			r := &raft.FetchResponse{LeaderView: raft.LeaderView{LeaderID: 1, Epoch: 1}, HighWatermark: 2}
+			return raftrpc.EncodeResponse(q, r, m.batches(0, 1), nil)
 		case *kmsg.DescribeQuorumRequest:
-			voters := []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 1}}
-			log := []kmsg.DescribeQuorumResponseTopicPartition{{LeaderID: 1, CurrentVoters: voters}}
+			voters := []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 1, LogEndOffset: 2}}
+			log := []kmsg.DescribeQuorumResponseTopicPartition{
+				{LeaderID: 1, LeaderEpoch: 1, HighWatermark: 2, CurrentVoters: voters},
+			}
 			return &kmsg.DescribeQuorumResponse{Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: log}}}
 		}
 		return q.ResponseKind()
 	}
 	m.server = nodetest.StartFake(m.t, fake).Address()
+	must(m.t, cluster.WriteProperties(filepath.Join(m.dir, "broker.properties"),
+		"process.roles=broker", "node.id=2", "log.dirs=data", "controller.listener.names=CONTROLLER",
+		"listeners=PLAINTEXT://"+cluster.FreshAddress(), "controller.quorum.voters=1@"+m.server))
 }

@@ -53,6 +53,16 @@ var callsOnNewerBackup = []newerCall{
 	{"kstorage dump --state backup", 1, advises},
 }
 
+// The same for the log of a leader.
+var callsOnNewerLeader = []newerCall{
+	{"kstorage backup $AT --output backup", 1, advises},
+	{"kstorage elect $AT", 1, advises},
+	{"kstorage status $AT --partitions", 1, advises},
+	{"kstorage unregister $AT 2", 1, advises},
+	{"kstorage quorum $AT describe --status", 0, noWarning}, // it reads no level and no record
+	{"kstorage format --auto broker.properties", 0, advises},
+}
+
 // Each call gets a machine of its own, on which the steps of newerSteps have run.
 var newerCalls = map[string][]newerCall{
 	"jar, formatted": {
@@ -110,14 +120,22 @@ var newerCalls = map[string][]newerCall{
 	"record, in a backup":                       callsOnNewerBackup,
 	"record version, in a backup":               callsOnNewerBackup,
 
-	"server": {
+	"level, server":          callsOnNewerLeader,
+	"record, server":         callsOnNewerLeader,
+	"record version, server": callsOnNewerLeader,
+	"control record, server": callsOnNewerLeader,
+
+	"registration, server": {
 		{"kfeatures $AT describe", 0, noWarning},
 		{"kfeatures $AT upgrade --latest", 0, advises},
-		{"kfeatures $AT plan", 0, advises},
+		{"kfeatures $AT plan", 0, advises + `(?s:.*) $RELEASE or newer`},
+		{"kfeatures $AT plan --json", 0, `"newestRelease": ?"$RELEASE"`},
+		{"kstorage backup $AT --output backup", 0, noWarning},
+		{"kstorage elect $AT", 0, noWarning},
 		{"kfeatures $AT upgrade --release-version 6.9", 1, advises},
 		{"kfeatures $AT upgrade --feature metadata.version=1000", 0, `may be one-way\. ` + advises},
 	},
-	"upgraded server": {
+	"level, upgraded server": {
 		{"kfeatures $AT describe", 0, advises},
 		{"kfeatures $AT upgrade --latest", 0, advises},
 		{"kfeatures $AT upgrade --feature group.version=1", 0, advises},
