@@ -117,7 +117,7 @@ func (w *world) recoverOn(n *node, waiting []*node) *recovery.Result {
 			w.count("no disk has any metadata")
 			w.ended = true
 			return nil
-		case strings.Contains(text, "use the release of kstorage that matches") && w.upgradeKstorage():
+		case strings.Contains(text, "upgrade kstorage") && w.upgradeKstorage():
 			w.count("recover: kstorage is too old")
 		case strings.Contains(text, "copy meta.properties there, and pass it with --from") && !command.movesLog:
 			w.count("recover: the node's log is moved aside")
