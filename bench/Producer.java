@@ -38,6 +38,7 @@ public class Producer {
     final AtomicInteger sent = new AtomicInteger();
     final ConcurrentSkipListSet<Integer> unacknowledged = new ConcurrentSkipListSet<>();
     final AtomicLong longestNanos = new AtomicLong();
+    volatile boolean paused;
 
     Producer(String servers) {
         config = Map.of("bootstrap.servers", servers);
@@ -69,6 +70,8 @@ public class Producer {
         for (String line; (line = in.readLine()) != null; ) {
             System.out.println(switch (line.replace("\"", "")) {
                 case "settle" -> settle();
+                case "pause" -> pause();
+                case "resume" -> resume();
                 case "longest" -> longest();
                 case "verify" -> verify();
                 default -> throw new IllegalArgumentException("unknown command " + line);
@@ -79,6 +82,10 @@ public class Producer {
     void produce() {
         var producer = new KafkaProducer<>(config, new IntegerSerializer(), new IntegerSerializer());
         while (true) {
+            LockSupport.parkNanos(10_000_000);
+            if (paused) {
+                continue;
+            }
             int number = sent.get();
             long began = System.nanoTime();
             unacknowledged.add(number);
@@ -90,8 +97,18 @@ public class Producer {
                 unacknowledged.remove(number);
             });
             sent.incrementAndGet();
-            LockSupport.parkNanos(10_000_000);
         }
+    }
+
+    int pause() {
+        paused = true;
+        return 0;
+    }
+
+    /** Sends records again. The first ones warm up a broker that has restarted. */
+    int resume() throws Exception {
+        paused = false;
+        return drain(200);
     }
 
     /** Waits until all replicas are in sync, and each broker leads a partition. */
@@ -110,22 +127,22 @@ public class Producer {
         return 0;
     }
 
-    /** Waits until the next 50 records and all earlier ones are acknowledged, and returns how many there are. */
-    int drain() throws Exception {
-        int end = sent.get() + 50;
+    /** Waits until the next count records and all earlier ones are acknowledged, and returns how many there are. */
+    int drain(int count) throws Exception {
+        int end = sent.get() + count;
         await("acknowledgements", () -> sent.get() >= end && unacknowledged.lower(end) == null);
         return end;
     }
 
     /** Returns the longest time from a send to its acknowledgement since the last call, in milliseconds. */
     double longest() throws Exception {
-        drain();
+        drain(50);
         return longestNanos.getAndSet(0) / 1e6;
     }
 
     /** Reads every acknowledged record, and returns how many there are. */
     int verify() throws Exception {
-        int acknowledged = drain();
+        int acknowledged = drain(50);
         var missing = new BitSet();
         missing.set(0, acknowledged);
         try (var consumer = new KafkaConsumer<>(config, new IntegerDeserializer(), new IntegerDeserializer())) {

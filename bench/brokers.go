@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,6 +24,9 @@ const heartbeatGap = 3 * time.Millisecond
 
 // longSessions keeps a controller from fencing a broker whose heartbeats are late.
 const longSessions = "broker.session.timeout.ms=3600000"
+
+// fleetSettings let a fleet pause its heartbeats, and predict its leaders however long it runs.
+var fleetSettings = []string{longSessions, "auto.leader.rebalance.enable=false"}
 
 // lightBroker is a broker as a controller sees it: it registers and sends heartbeats. It serves no clients.
 type lightBroker struct {
@@ -48,6 +52,9 @@ type fleet struct {
 	brokers []*lightBroker
 	running sync.WaitGroup
 	stop    context.CancelFunc
+	paused  atomic.Bool // no broker sends heartbeats for now
+
+	extraBrokers int // how many ids after those of the fleet are registered
 }
 
 // startFleet registers brokers with the leader, and waits until they can lead partitions.
@@ -77,7 +84,7 @@ func startFleetOf(leader *node, l layout, interval time.Duration) (*fleet, error
 		return nil, err
 	}
 	for _, b := range f.brokers {
-		f.running.Go(func() { b.live(ctx, interval) })
+		f.running.Go(func() { f.keepAlive(ctx, b, interval) })
 		time.Sleep(interval / time.Duration(l.brokers)) // real brokers do not beat in step
 	}
 	if err := f.await(); err != nil {
@@ -117,11 +124,11 @@ func (f *fleet) close() {
 	f.client.Close()
 }
 
-// live sends heartbeats until ctx ends. After an error it tries again, as brokers do.
-func (b *lightBroker) live(ctx context.Context, interval time.Duration) {
+// keepAlive sends a broker's heartbeats until ctx ends. After an error it tries again, as brokers do.
+func (f *fleet) keepAlive(ctx context.Context, b *lightBroker, interval time.Duration) {
 	for ctx.Err() == nil {
 		b.mu.Lock()
-		if !b.silent {
+		if !b.silent && !f.paused.Load() {
 			b.beat(ctx)
 		}
 		b.mu.Unlock()

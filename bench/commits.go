@@ -4,10 +4,7 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"os/exec"
-	"slices"
-	"time"
 
 	"kstorage/bench/load"
 	"kstorage/internal/kraft/wire"
@@ -15,24 +12,9 @@ import (
 )
 
 const (
-	commitRounds = 3
-	commitTime   = time.Second
-	warmup       = time.Second
-	jvmWarmup    = 20 * time.Second // three JVMs compile on the same cores
+	mostClients = 256
+	firstWriter = 2000 // the broker id that the first client registers; no fleet has it
 )
-
-func warmupOf(s system) time.Duration {
-	if s == kafka || s == kafkaNow {
-		return sized(jvmWarmup, warmup)
-	}
-	return warmup
-}
-
-var commitClients = []int{1, 16, 256}
-
-func orderOf(clients int, d time.Duration) load.Order {
-	return load.Order{Clients: clients, Millis: int(d.Milliseconds())}
-}
 
 // measureCommits measures logs and their replication, with the clients in the leader's process.
 func measureCommits(l *lab) ([]*figure, error) {
@@ -45,46 +27,42 @@ func measureServers(l *lab) ([]*figure, error) {
 }
 
 func (l *lab) compareCommits(subject system, rivals ...rival) ([]*figure, error) {
-	var all figures
-	for _, r := range append([]rival{{system: subject}}, rivals...) {
-		err := l.measureCluster(r.system, func(clients int, result load.Result) {
-			all.add(r.system, result.PerSecond, figure{
-				name: fmt.Sprint("clients: ", clients), unit: perSecond, rate: true, subject: subject, rivals: rivals,
-			})
-		})
-		if err != nil {
-			return all, fmt.Errorf("%s: %w", r.system, err)
-		}
+	systems := []system{subject}
+	for _, r := range rivals {
+		systems = append(systems, r.system)
 	}
-	return all, nil
+	all, err := startContest(l.newCluster, systems...)
+	if err != nil {
+		return nil, err
+	}
+	defer all.close()
+	orders := map[system]func(load.Order) (load.Result, error){}
+	for _, c := range all {
+		order, done, err := l.clients(c.system, c.leader)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+		orders[c.system] = order
+	}
+	run := func(c *contestant, o load.Order) (load.Result, error) { return orders[c.system](o) }
+	return all.compareRates(rivals,
+		workload{name: "clients: 1", clients: 1, warmUp: 10_000, run: run},
+		workload{name: "clients: 16", clients: 16, warmUp: 90_000, run: run},
+		workload{name: "clients: 256", clients: mostClients, warmUp: 50_000, run: run},
+	)
 }
 
-func (l *lab) measureCluster(s system, add func(clients int, r load.Result)) error {
-	nodes, err := l.startCluster(s, quorumSize)
-	if err != nil {
-		return err
-	}
-	defer removeAll(nodes)
-	leader, _, err := firstLeader(nodes)
-	if err != nil {
-		return err
-	}
-	order, done, err := l.clients(s, leader)
+// warmUpCommits is for a measurement of which commits are only a small part.
+func (l *lab) warmUpCommits(c *contestant, forKafka int) error {
+	order, done, err := l.clients(c.system, c.leader)
 	if err != nil {
 		return err
 	}
 	defer done()
-	if _, err := order(orderOf(16, warmupOf(s))); err != nil {
-		return err
-	}
-	for _, clients := range slices.Repeat(commitClients, sized(commitRounds, 1)) {
-		r, err := order(orderOf(clients, commitTime))
-		if err != nil {
-			return fmt.Errorf("%d clients: %w", clients, err)
-		}
-		add(clients, r)
-	}
-	return nil
+	const clients = 64 // fewer would mostly wait for Kafka's linger
+	_, err = order(load.Order{Clients: clients, Records: warmUpCount(c.system, forKafka)})
+	return err
 }
 
 // clients returns the function that puts a load on a leader. The clients are in the leader's process, in a separate
@@ -102,9 +80,9 @@ func (l *lab) clients(s system, leader *node) (order func(load.Order) (load.Resu
 		}
 		return put.order, put.Kill, nil
 	}
-	clients := make([]*wire.Client, slices.Max(commitClients))
+	clients := make([]*wire.Client, mostClients)
 	for i := range clients {
-		clients[i] = wire.NewClient(leader.Address, wire.Self{ClientID: "bench"}, nil)
+		clients[i] = leader.newClient()
 	}
 	done = func() {
 		for _, c := range clients {
@@ -113,7 +91,7 @@ func (l *lab) clients(s system, leader *node) (order func(load.Order) (load.Resu
 	}
 	return func(o load.Order) (load.Result, error) {
 		return load.Run(o, func(ctx context.Context, client int) error {
-			_, err := register(ctx, clients[client], int32(1000+client))
+			_, err := register(ctx, clients[client], int32(firstWriter+client))
 			return err
 		})
 	}, done, nil

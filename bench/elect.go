@@ -84,7 +84,7 @@ func (m *million) elect(all *figures) error {
 	sentMiB := (sentAfter - sentBefore) / (1 << 20)
 	all.add(ours, took.Seconds(), figure{name: "`elect --confirm`", unit: "s"})
 	all.add(ours, mib, figure{name: "`elect --confirm`: memory", unit: "MiB"})
-	all.add(ours, sentMiB/snapshotMiB, figure{name: "`elect --confirm`: snapshots fetched", limit: 1.1})
+	all.add(ours, sentMiB/snapshotMiB, figure{name: "`elect --confirm`: snapshots fetched", unlisted: true, limit: 1.1})
 	return nil
 }
 

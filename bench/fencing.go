@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"log"
 	"sync/atomic"
 	"time"
 
@@ -12,46 +13,70 @@ import (
 	"kstorage/internal/testing/cluster"
 )
 
-// Each broker has a third of the partitions.
-const fencingPartitions = 300_000
+const (
+	fencingPartitions = 300_000 // each broker has a third of them
+	fencingWarmUp     = 6
+	fencingRounds     = 5
+)
 
 var fencingLayout = layout{brokers: 9, disks: 8}
 
-// measureFencing fences the brokers of a rack, one after the other.
+// measureFencing fences a broker again and again.
 func measureFencing(l *lab) ([]*figure, error) {
 	l.allowLargeHeap()
 	leaders := &figure{
 		name: "observer has all new leaders", unit: "ms", rivals: []rival{{kafkaNow, 15}, firstSegmentRival},
 	}
-	committed := &figure{name: "all is committed", unit: "ms", rivals: []rival{{kafkaNow, 0}, firstSegmentRival}}
 	heartbeat := &figure{name: "slowest heartbeat meanwhile", unit: "ms", limit: 50, rivals: []rival{{kafkaNow, 0}}}
-	var failures error
-	for _, s := range []system{ours, withFirstSegment, kafkaNow} {
-		failures = errors.Join(failures, l.measureOldFleet(s, fencingLayout, func(f *fleet) error {
-			if err := f.fill(sized(fencingPartitions, 3000), topicSize); err != nil {
-				return err
-			}
-			for _, b := range f.firstRack() {
-				if _, err := f.leader.newestSnapshot(); err != nil { // meanwhile, followers load the last changes
-					return err
-				}
-				took, err := f.observeFencing(b)
-				if err != nil {
-					return err
-				}
-				leaders.add(s, took.leadersMillis)
-				committed.add(s, milliseconds(took.committed))
-				heartbeat.add(s, milliseconds(took.heartbeat))
-			}
-			return nil
-		}))
+	all, err := l.startOldContest()
+	if err != nil {
+		return nil, err
 	}
-	return []*figure{leaders, committed, heartbeat}, failures
+	defer all.close()
+	err = all.each(func(c *contestant) (err error) {
+		c.fleet, err = startFleet(c.leader, fencingLayout)
+		if err != nil {
+			return err
+		}
+		return c.fleet.fill(sized(fencingPartitions, 3000), topicSize)
+	})
+	if err != nil {
+		return nil, err
+	}
+	err = all.warmUp(fencingWarmUp, func(c *contestant) error {
+		took, err := c.fleet.fenceAndRestore()
+		log.Printf("%s: a fencing of the warm-up took %.0f ms", c.system, took.leadersMillis)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return []*figure{leaders, heartbeat}, all.inTurn(fencingRounds, func(c *contestant) error {
+		took, err := c.fleet.fenceAndRestore()
+		if err == nil {
+			leaders.add(c.system, took.leadersMillis)
+			heartbeat.add(c.system, milliseconds(took.heartbeat))
+		}
+		return err
+	})
+}
+
+// fenceAndRestore measures a fencing, and undoes it, so that the next one has the same work.
+func (f *fleet) fenceAndRestore() (fencingTimes, error) {
+	b := f.broker(firstBroker)
+	took, err := f.observeFencing(b)
+	if err != nil {
+		return took, err
+	}
+	if err := f.rejoin([]*lightBroker{b}); err != nil {
+		return took, err
+	}
+	return took, f.restoreLeaders(b)
 }
 
 type fencingTimes struct {
-	leadersMillis        float64 // until an observer has decoded the last new leader, and knows that it is committed
-	committed, heartbeat time.Duration
+	leadersMillis float64 // until an observer has decoded the last new leader, and knows that it is committed
+	heartbeat     time.Duration
 }
 
 func (f *fleet) observeFencing(b *lightBroker) (took fencingTimes, err error) {
@@ -62,7 +87,8 @@ func (f *fleet) observeFencing(b *lightBroker) (took fencingTimes, err error) {
 	}
 	defer o.close()
 	began := time.Now()
-	if took.committed, took.heartbeat, err = f.fence(b); err != nil {
+	_, took.heartbeat, err = f.fence(b)
+	if err != nil {
 		return took, err
 	}
 	err = cluster.Until("a change of each partition", func() bool {

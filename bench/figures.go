@@ -21,6 +21,7 @@ const (
 type figure struct {
 	name, unit string
 	rate       bool
+	unlisted   bool    // it only checks a goal, and no table shows it
 	limit      float64 // kstorage must stay below it; 0 if there is none
 	maxRatio   float64 // no ratio should exceed it; 0 if there is none
 	subject    system  // stands for kstorage, if that is not ours

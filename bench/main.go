@@ -2,7 +2,7 @@
 
 // Command bench compares kstorage with Apache Kafka and other consensus systems, on one machine and in one run:
 //
-//	go run -tags urfave_cli_no_docs,bench ./bench [-prepare | -quick | -baseline FILE] [SECTION]...
+//	go run -tags urfave_cli_no_docs,bench ./bench [-prepare | -quick | -warmup FACTOR | -baseline FILE] [SECTION]...
 //
 // docs/benchmarks.md has the method of the sections that run by default. These run only by name:
 //
@@ -13,8 +13,8 @@
 //	logging    The part of the rate of CreateTopics that the log level INFO costs.
 //	backup     backup, dump --state, kfeatures plan and status --can-stop on 400,000 partitions.
 //
-// Each section prints a Markdown table of medians when it ends. The ranges of the samples and the missed goals go to
-// standard error. A section has its own process, so the run goes on if it fails or hangs; the exit code is then 1.
+// Each section prints a Markdown table of medians when it ends. The samples and the missed goals go to standard error.
+// A section has its own process, so the run goes on if it fails or hangs; the exit code is then 1.
 // To publish a run, replace the tables of docs/benchmarks.md and the README's rows, and run `make docs`.
 //
 // The benchmark needs a JDK, OpenSSL, and Maven until Kafka's jars are fetched (see package kafkajars).
@@ -100,7 +100,8 @@ func (l *lab) spawnSection(s section) error {
 	}
 	defer os.RemoveAll(l.scratch)
 	syscall.Sync() // earlier writes must not slow down the section's fsyncs
-	cmd := exec.Command(self, fmt.Sprint("-quick=", *quick), "-baseline="+*baselinePath, s.name)
+	cmd := exec.Command(self, fmt.Sprint("-quick=", *quick), fmt.Sprint("-warmup=", *warmUpFactor),
+		"-baseline="+*baselinePath, s.name)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), programsVariable+"="+l.programs), os.Stdout, os.Stderr
 	p, err := cluster.Start(s.name, cmd)
 	if err != nil {

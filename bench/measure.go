@@ -6,29 +6,25 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"kstorage/internal/testing/cluster"
 )
 
-// The number of measurements of each system. Systems that take milliseconds are measured more often.
-var (
-	startRounds    = []rounds{{ours, 30}, {kafka, 3}, {etcd, 3}} // they take turns
-	failoverRounds = []rounds{{ours, 7}, {kafka, 3}, {etcd, 3}}
+var startRounds = []rounds{{ours, 30}, {kafka, 3}, {etcd, 3}} // they take turns
+
+const (
+	idleTime   = 30 * time.Second
+	idleRounds = 3
+
+	failoverRounds = 5
+	failoverWarmUp = 3000 // requests before each crash, because the last one has left a new process
 )
-
-type rounds struct {
-	system system
-	count  int
-}
-
-const idleTime = 30 * time.Second
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
@@ -50,51 +46,32 @@ func measureStart(l *lab) ([]*figure, error) {
 	return []*figure{f}, f.inTurn(startRounds, once)
 }
 
-// inTurn measures the systems in turns, so that a busy machine affects all of them. The first measurement of each does
-// not count, because it reads the files from the disk.
-func (f *figure) inTurn(all []rounds, once func(system) (time.Duration, error)) error {
-	for _, r := range all {
-		if _, err := once(r.system); err != nil {
-			return err
-		}
-	}
-	most := slices.MaxFunc(all, func(a, b rounds) int { return a.count - b.count }).count
-	for i := range sized(most, 1) {
-		for _, r := range all {
-			if i%(most/r.count) != 0 {
-				continue
-			}
-			took, err := once(r.system)
-			if err != nil {
-				return err
-			}
-			f.add(r.system, milliseconds(took))
-		}
-	}
-	return nil
-}
-
 func measureIdle(l *lab) ([]*figure, error) {
 	f := &figure{name: "memory of an idle controller", unit: "MiB", rivals: []rival{{kafka, 12}, {etcd, 1}}}
-	all := make(map[system]*node)
-	for _, s := range []system{ours, kafka, etcd} { // all at the same time: idle systems do not disturb each other
+	type idleNode struct {
+		*node
+		system system
+		since  time.Time
+	}
+	var all []idleNode // at the same time: idle systems do not disturb each other
+	for _, s := range slices.Repeat([]system{ours, kafka, etcd}, sized(idleRounds, 1)) {
 		nodes, err := l.startCluster(s, 1)
 		if err != nil {
 			return nil, err
 		}
 		defer removeAll(nodes)
-		all[s] = nodes[0]
 		if err := nodes[0].untilActive(); err != nil {
 			return nil, err
 		}
+		all = append(all, idleNode{nodes[0], s, time.Now()})
 	}
-	time.Sleep(sized(idleTime, 0))
-	for s, n := range all {
+	for _, n := range all {
+		time.Sleep(sized(idleTime, 0) - time.Since(n.since))
 		rss, err := n.memory()
 		if err != nil {
 			return nil, err
 		}
-		f.add(s, rss)
+		f.add(n.system, rss)
 	}
 	return []*figure{f}, nil
 }
@@ -109,60 +86,46 @@ func (n *node) memory() (float64, error) {
 	return kib / 1024, err
 }
 
-// cpuTime returns the CPU time of all threads of the process.
-func (n *node) cpuTime() (sum time.Duration, err error) {
-	threads, err := filepath.Glob(n.proc("task/*/schedstat"))
-	for _, name := range threads {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			continue // the thread has ended
-		}
-		nanoseconds, _, _ := strings.Cut(string(text), " ")
-		spent, err := strconv.ParseInt(nanoseconds, 10, 64)
-		if err != nil {
-			return 0, err
-		}
-		sum += time.Duration(spent)
-	}
-	return sum, err
+// cpuTime returns the CPU time of the process. It includes threads that have ended, such as Java's compilers.
+func (n *node) cpuTime() (time.Duration, error) {
+	clock := int32(^n.PID()<<3 | 2) // as from clock_getcpuclockid(3)
+	var used unix.Timespec
+	err := unix.ClockGettime(clock, &used)
+	return time.Duration(used.Nano()), err
 }
 
 func measureFailover(l *lab) ([]*figure, error) {
 	f := &figure{name: "failover after a controller crashes", unit: "ms", rivals: []rival{{kafka, 10}, {etcd, 1}}}
-	for _, r := range failoverRounds {
-		add := func(took time.Duration) { f.add(r.system, milliseconds(took)) }
-		if err := failovers(l, r.system, add, sized(r.count, 1)); err != nil {
-			return []*figure{f}, err
-		}
+	all, err := startContest(l.newCluster, ours, kafka, etcd)
+	if err != nil {
+		return nil, err
 	}
-	return []*figure{f}, nil
+	defer all.close()
+	return []*figure{f}, all.inTurn(failoverRounds, func(c *contestant) error {
+		if err := l.warmUpCommits(c, failoverWarmUp); err != nil {
+			return err
+		}
+		if err := c.awaitIdle(); err != nil {
+			return err
+		}
+		return c.failOver(f)
+	})
 }
 
-func failovers(l *lab, s system, add func(time.Duration), rounds int) error {
-	nodes, err := l.startCluster(s, 3)
+// failOver kills the leader, measures the time until the next commit, and starts the node again.
+func (c *contestant) failOver(took *figure) error {
+	began := time.Now()
+	c.leader.kill()
+	_, at, err := firstLeader(without(c.nodes, c.leader))
 	if err != nil {
 		return err
 	}
-	defer removeAll(nodes)
-	for range rounds {
-		leader, err := caughtUp(nodes)
-		if err != nil {
-			return err
-		}
-		time.Sleep(time.Second) // for work that a node does after its start
-		began := time.Now()
-		leader.kill()
-		_, at, err := firstLeader(without(nodes, leader))
-		if err != nil {
-			return err
-		}
-		add(at.Sub(began))
-		<-leader.Done()
-		if err := leader.start(); err != nil {
-			return err
-		}
+	took.add(c.system, milliseconds(at.Sub(began)))
+	<-c.leader.Done()
+	if err := c.leader.start(); err != nil {
+		return err
 	}
-	return nil
+	return c.findLeader()
 }
 
 // firstLeader asks all nodes to write a record until one has committed it. It returns this node and the time.

@@ -116,6 +116,7 @@ func measureLargeRestart(l *lab) ([]*figure, error) {
 	if err != nil {
 		return placed.all(), err
 	}
+	regular.memory.unlisted = true
 	placed.memory.limit = maxCostOfPlacement * regular.memory.median(ours)
 	return append(placed.all(), regular.memory), nil
 }

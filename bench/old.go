@@ -67,6 +67,18 @@ func measureRestart(l *lab) ([]*figure, error) {
 
 func oldLogLength() int64 { return sized(noOpsOfOldLog, 3*noOpsPerHour/2) }
 
+// startOldContest starts quorums that have a week of log, for fleets.
+func (l *lab) startOldContest() (contest, error) {
+	create := func(s system, voters int) ([]*node, error) {
+		nodes, err := l.newOldCluster(s, voters)
+		for _, n := range nodes {
+			err = errors.Join(err, n.Configure(fleetSettings...))
+		}
+		return nodes, err
+	}
+	return startContest(create, ours, withFirstSegment, kafkaNow)
+}
+
 // newOldCluster is newCluster for controllers that have a week of log. Only withFirstSegment still has its beginning.
 func (l *lab) newOldCluster(s system, count int) ([]*node, error) {
 	nodes, err := l.newCluster(s, count)

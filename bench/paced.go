@@ -104,7 +104,6 @@ type pacedReader struct {
 	frame    []byte                     // the buffer of each connection
 	download *raft.FetchSnapshotRequest // the next one; nil: the reader fetches the log
 	timeouts int
-	chunks   int // FetchSnapshot requests
 }
 
 // connectReader connects a broker that has the log up to end.
@@ -151,7 +150,6 @@ func startReaders(readers []*pacedReader) *observers {
 }
 
 func (r *pacedReader) run(closing <-chan struct{}) error {
-	r.timeouts = 0
 	for {
 		select {
 		case <-closing:
@@ -194,7 +192,6 @@ func (r *pacedReader) needSnapshot(id raft.SnapshotID) {
 // fetchChunk fetches the next part of the snapshot, and drops it.
 func (r *pacedReader) fetchChunk() error {
 	q := r.download
-	r.chunks++
 	response, payload, err := r.conn.call(q, fetchSnapshotVersion)
 	if err != nil {
 		return err

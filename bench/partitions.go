@@ -22,6 +22,7 @@ const (
 // instead. The controller refuses their next AlterPartition if a prediction is wrong.
 type partition struct {
 	topic                          uuid.UUID
+	topicName                      string
 	id, leader, leaderEpoch, epoch int32
 	replicas                       []int32
 }
@@ -80,6 +81,25 @@ func create(
 	return ids, nil
 }
 
+func (f *fleet) deleteTopics(names ...string) error {
+	for some := range slices.Chunk(names, partitionsPerRequest) {
+		q := &kmsg.DeleteTopicsRequest{TimeoutMillis: int32(limit.Milliseconds())}
+		for _, name := range some {
+			q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
+		}
+		r, err := f.client.Do(context.Background(), q)
+		if err != nil {
+			return err
+		}
+		for _, t := range r.(*kmsg.DeleteTopicsResponse).Topics {
+			if err := failed(r, t.ErrorCode); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // fill creates so many partitions. A fleet can do that only once, because the names of the topics would repeat.
 func (f *fleet) fill(partitions, perTopic int) error {
 	var topics []kmsg.CreateTopicsRequestTopic
@@ -102,7 +122,7 @@ func (f *fleet) createAssigned(topics ...kmsg.CreateTopicsRequestTopic) error {
 	}
 	for _, t := range topics {
 		for _, a := range t.ReplicaAssignment {
-			p := &partition{topic: ids[t.Topic], id: a.Partition, leader: a.Replicas[0], replicas: a.Replicas}
+			p := &partition{topic: ids[t.Topic], topicName: t.Topic, id: a.Partition, leader: a.Replicas[0], replicas: a.Replicas}
 			for _, id := range p.replicas {
 				b := f.broker(id)
 				b.partitions = append(b.partitions, p)
@@ -164,6 +184,32 @@ func (f *fleet) rejoin(brokers []*lightBroker) error {
 			if err := f.alterISRs(context.Background(), some, replicationFactor); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// restoreLeaders elects a broker that has rejoined its ISRs wherever it is the preferred leader.
+func (f *fleet) restoreLeaders(b *lightBroker) error {
+	preferred := slices.DeleteFunc(slices.Clone(b.partitions), func(p *partition) bool { return p.replicas[0] != b.id })
+	for some := range slices.Chunk(preferred, partitionsPerRequest) {
+		q := &kmsg.ElectLeadersRequest{TimeoutMillis: int32(limit.Milliseconds())}
+		for i, p := range some {
+			if i == 0 || some[i-1].topic != p.topic {
+				q.Topics = append(q.Topics, kmsg.ElectLeadersRequestTopic{Topic: p.topicName})
+			}
+			topic := &q.Topics[len(q.Topics)-1]
+			topic.Partitions = append(topic.Partitions, p.id)
+			p.leader = b.id
+			p.leaderEpoch++
+			p.epoch++
+		}
+		r, err := f.client.Do(context.Background(), q)
+		if err != nil {
+			return err
+		}
+		if err := failed(r, r.(*kmsg.ElectLeadersResponse).ErrorCode); err != nil {
+			return err
 		}
 	}
 	return nil

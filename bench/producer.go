@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log"
 	"os/exec"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -18,69 +17,94 @@ import (
 const (
 	brokerKills       = 5
 	controllerFreezes = 3
+	producerWarmUp    = 10_000 // requests to the controllers
 
 	// killInterval exceeds broker.session.timeout.ms, in which kstorage fences at most one broker early.
 	killInterval = 11 * time.Second
-	startupWork  = 2 * time.Second // a restarted JVM still compiles, on the cores of the other brokers
 )
 
 // measureProducer measures how long faults delay a Java producer on three Kafka brokers. Only the controllers differ.
 func measureProducer(l *lab) ([]*figure, error) {
-	var all figures
-	var failures error
-	for _, s := range []system{ours, kafka} {
-		c := &liveCluster{add: func(name string, target, millis float64) {
-			log.Printf("%s: %s: %.0f ms", name, s, millis)
-			all.add(s, millis, figure{name: name, unit: "ms", rivals: []rival{{kafka, target}}})
-		}}
-		if err := c.run(l, s); err != nil {
-			failures = errors.Join(failures, fmt.Errorf("%s: %w", s, err))
+	all, err := startContest(l.newCluster, ours, kafka)
+	if err != nil {
+		return nil, err
+	}
+	defer all.close()
+	var stalls figures
+	live := map[system]*liveCluster{}
+	for _, c := range all {
+		live[c.system] = &liveCluster{contestant: c, figures: &stalls}
+		defer live[c.system].stopProducer()
+	}
+	if err := all.each(func(c *contestant) error { return live[c.system].start(l) }); err != nil {
+		return nil, err
+	}
+	for _, step := range []struct {
+		rounds int
+		run    func(*liveCluster) error
+	}{
+		{brokerKills, (*liveCluster).killBroker},
+		{controllerFreezes, (*liveCluster).freezeController},
+		{1, (*liveCluster).freezeBroker},
+		{1, (*liveCluster).verify},
+	} {
+		err := all.inTurn(step.rounds, func(c *contestant) error { return live[c.system].whileProducing(step.run) })
+		if err != nil {
+			return stalls, err
 		}
 	}
-	return all, failures
+	return stalls, nil
 }
 
 // liveCluster is controllers, Kafka brokers and Producer.java.
 type liveCluster struct {
-	controllers, brokers []*node
-	producer             *node
-	add                  func(name string, target, millis float64)
+	*contestant
+	producer *node
+	figures  *figures
 
 	kills    int
 	lastKill time.Time
 }
 
-func (c *liveCluster) run(l *lab, s system) (err error) {
-	if c.controllers, err = l.startCluster(s, quorumSize); err != nil {
-		return err
-	}
-	defer func() { removeAll(slices.Concat(c.controllers, c.brokers)) }()
+func (c *liveCluster) add(name string, target, millis float64) {
+	c.figures.add(c.system, millis, figure{name: name, unit: "ms", rivals: []rival{{kafka, target}}})
+}
+
+func (c *liveCluster) start(l *lab) error {
 	if err := c.startBrokers(l); err != nil {
 		return err
 	}
 	if err := c.startProducer(l); err != nil {
 		return err
 	}
-	defer c.producer.Kill()
-	for _, step := range slices.Concat(
-		[]func() error{c.warmUp},
-		slices.Repeat([]func() error{c.killBroker}, sized(brokerKills, 1)),
-		slices.Repeat([]func() error{c.freezeController}, sized(controllerFreezes, 1)),
-		[]func() error{c.freezeBroker, c.verify},
-	) {
-		if _, err := c.ask("settle"); err != nil {
-			return err
-		}
-		if err := step(); err != nil {
-			return err
-		}
+	if _, err := c.ask("pause"); err != nil {
+		return err
 	}
-	return nil
+	c.lastKill = time.Now() // delays the first kill like the later ones
+	if err := c.findLeader(); err != nil {
+		return err
+	}
+	return l.warmUpCommits(c.contestant, producerWarmUp)
+}
+
+// whileProducing runs a step, and waits until the cluster has recovered from it.
+func (c *liveCluster) whileProducing(step func(*liveCluster) error) error {
+	if _, err := c.ask("resume"); err != nil {
+		return err
+	}
+	if err := step(c); err != nil {
+		return err
+	}
+	if _, err := c.ask("settle"); err != nil {
+		return err
+	}
+	_, err := c.ask("pause")
+	return err
 }
 
 func (c *liveCluster) startBrokers(l *lab) error {
 	var quorum cluster.Quorum
-	for _, n := range c.controllers {
+	for _, n := range c.nodes {
 		quorum = append(quorum, n.Node)
 	}
 	for i := range 3 {
@@ -111,6 +135,12 @@ func (c *liveCluster) startProducer(l *lab) error {
 	return c.producer.start()
 }
 
+func (c *liveCluster) stopProducer() {
+	if c.producer != nil {
+		c.producer.Kill()
+	}
+}
+
 // ask runs a command of Producer.java.
 func (c *liveCluster) ask(command string) (result float64, err error) {
 	if err = c.producer.orders.Encode(command); err == nil {
@@ -137,16 +167,10 @@ func (c *liveCluster) measureWait(name string, target float64, fault func() erro
 	return err
 }
 
-// warmUp delays the first kill like the later ones.
-func (c *liveCluster) warmUp() error {
-	c.lastKill = time.Now()
-	return nil
-}
-
 // killBroker follows "settle", so all three replicas are in sync. kstorage fences a broker early only then.
 func (c *liveCluster) killBroker() error {
 	b := c.brokers[c.kills%len(c.brokers)]
-	time.Sleep(max(startupWork, time.Until(c.lastKill.Add(killInterval))))
+	time.Sleep(time.Until(c.lastKill.Add(killInterval)))
 	err := c.measureWait("longest stall of a producer after a broker crashes", 20, func() error {
 		c.kills, c.lastKill = c.kills+1, time.Now()
 		return b.Crash()
@@ -166,7 +190,7 @@ func (c *liveCluster) freezeBroker() error {
 }
 
 func (c *liveCluster) freezeController() error {
-	leader, err := caughtUp(c.controllers)
+	leader, err := caughtUp(c.nodes)
 	if err != nil {
 		return err
 	}
@@ -175,7 +199,7 @@ func (c *liveCluster) freezeController() error {
 		if err := leader.Signal(syscall.SIGSTOP); err != nil {
 			return err
 		}
-		_, at, err := firstLeader(without(c.controllers, leader))
+		_, at, err := firstLeader(without(c.nodes, leader))
 		if err == nil {
 			c.add("failover, frozen controller", 0, milliseconds(at.Sub(began)))
 		}

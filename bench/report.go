@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -21,6 +22,9 @@ func table(title string, all []*figure) string {
 	}
 	fmt.Fprintf(&b, "\n|---|%s\n", strings.Repeat("---|", len(systems)))
 	for _, f := range all {
+		if f.unlisted {
+			continue
+		}
 		fmt.Fprintf(&b, "| %s |", f.name)
 		for _, s := range systems {
 			fmt.Fprintf(&b, " %s |", f.cell(s))
@@ -46,9 +50,21 @@ func (f *figure) cell(s system) string {
 		return ""
 	}
 	text := strings.Replace(rounded(f.median(s))+" "+f.unit, " "+perSecond, perSecond, 1)
-	text = strings.TrimSpace(text) // a count has no unit
-	if ratio := f.ratio(s); s != f.own() && !math.IsNaN(ratio) && !math.IsInf(ratio, 0) {
-		text += " (" + rounded(ratio) + "×)"
+	ratio := f.ratio(s)
+	switch {
+	case s == f.own() || math.IsNaN(ratio) || math.IsInf(ratio, 0):
+		return text
+	case f.isLevel(s) || twoDigits(ratio) == "1.0":
+		return text + " (level)"
+	}
+	return text + " (" + twoDigits(ratio) + "×)"
+}
+
+// twoDigits keeps two significant digits.
+func twoDigits(x float64) string {
+	text := fmt.Sprintf("%#.2g", x)
+	if large, _ := strconv.ParseFloat(text, 64); large >= 10 { // the text has an exponent, or ends with a point
+		return fmt.Sprintf("%.0f", large)
 	}
 	return text
 }
@@ -61,13 +77,15 @@ func rounded(x float64) string {
 	return fmt.Sprintf("%.3g", x)
 }
 
-// logDetails logs the spread of the samples and the missed goals.
+// logDetails logs the samples, in the order of their rounds, and the missed goals.
 func logDetails(all []*figure) {
 	for _, f := range all {
 		for _, s := range slices.Sorted(maps.Keys(f.samples)) {
-			samples := f.samples[s]
-			log.Printf("%s: %s: %s to %s %s, n=%d",
-				f.name, s, rounded(slices.Min(samples)), rounded(slices.Max(samples)), f.unit, len(samples))
+			var samples []string
+			for _, sample := range f.samples[s] {
+				samples = append(samples, rounded(sample))
+			}
+			log.Printf("%s: %s: %s %s", f.name, s, samples, f.unit)
 		}
 		for _, goal := range f.misses() {
 			log.Printf("%s: MISSED the goal: %s", f.name, goal)

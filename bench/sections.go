@@ -24,7 +24,7 @@ type measurement func(*lab) ([]*figure, error)
 // published are the sections of docs/benchmarks.md, which run by default.
 var published = []section{
 	{"producer", 330, measureProducer, nil},
-	{"controller", 100, together(measureStart, measureIdle, measureFailover), []string{"etcd"}},
+	{"controller", 100, together(measureStart, measureIdle, measureFailover), []string{"etcd", "etcdput"}},
 	{"restart", 45, measureRestart, nil},
 	{"bootstrap", 60, measureBootstrap, nil},
 	{"tools", 75, together(measureTools, measureDescribe, measureDump), []string{"kfeatures"}},
@@ -33,7 +33,7 @@ var published = []section{
 	{"sizing", 500, measureSizing, nil},
 	{"million", 220, measureLargeRestart, nil},
 	{"commands", 90, together(measureAuto, measureJoin, measureElect), nil},
-	{"serving", 200, measureServing, nil},
+	{"serving", 200, together(measureSnapshots, measureFetches), nil},
 	{"recover", 35, together(measureRecover, measureRunningRecover), nil},
 	{"servers", 60, measureServers, []string{"etcd", "etcdput"}},
 	{"commits", 35, measureCommits, []string{"commit", "etcdraft", "hashicorpraft"}},
@@ -51,7 +51,7 @@ var optional = []section{
 
 // timeout ends a section that hangs. A slow machine can need three times the usual time, and the rest is a margin.
 func (s section) timeout() time.Duration {
-	return time.Duration(s.seconds)*time.Second*5 + time.Minute
+	return time.Duration(s.seconds)*time.Second*5*time.Duration(*warmUpFactor) + time.Minute
 }
 
 func together(parts ...measurement) measurement {

@@ -6,8 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
-	"time"
 
 	"kstorage/bench/load"
 	"kstorage/internal/kraft/wire"
@@ -24,24 +22,6 @@ func (l *lab) measureFleet(s system, controllers int, measure func(*fleet) error
 	if err != nil {
 		return err
 	}
-	return runFleet(s, nodes, smallLayout, measure)
-}
-
-// measureOldFleet is measureFleet for three controllers that have a week of log.
-func (l *lab) measureOldFleet(s system, brokers layout, measure func(*fleet) error) error {
-	nodes, err := l.newOldCluster(s, quorumSize)
-	if err != nil {
-		return err
-	}
-	for _, n := range nodes { // a fencing can take Kafka so long that the sessions of other brokers would expire
-		if err := n.Configure(longSessions); err != nil {
-			return err
-		}
-	}
-	return runFleet(s, nodes, brokers, measure)
-}
-
-func runFleet(s system, nodes []*node, brokers layout, measure func(*fleet) error) error {
 	defer removeAll(nodes)
 	if err := startAll(nodes); err != nil {
 		return err
@@ -50,7 +30,7 @@ func runFleet(s system, nodes []*node, brokers layout, measure func(*fleet) erro
 	if err != nil {
 		return err
 	}
-	f, err := startFleet(leader, brokers)
+	f, err := startFleet(leader, smallLayout)
 	if err != nil {
 		return err
 	}
@@ -63,58 +43,64 @@ func runFleet(s system, nodes []*node, brokers layout, measure func(*fleet) erro
 
 // measureTopics measures how fast topics are created and ISRs change.
 func measureTopics(l *lab) ([]*figure, error) {
-	var all figures
-	rivals := []rival{{kafkaNow, 5}, firstSegmentRival}
-	// The speed of a shared machine drifts by more than the two kinds of log may differ, so their clusters take turns.
-	turns := slices.Repeat([]system{withFirstSegment, ours, ours, withFirstSegment}, sized(2, 1))
-	for _, s := range append(turns, kafkaNow) {
-		add := func(name string, sample float64) {
-			all.add(s, sample, figure{name: name, unit: perSecond, rate: true, rivals: rivals})
-		}
-		err := l.measureOldFleet(s, largeLayout, func(f *fleet) error { return f.measureTopics(warmupOf(s), add) })
-		if err != nil {
-			return all, err
-		}
+	all, err := l.startOldContest()
+	if err != nil {
+		return nil, err
 	}
-	return all, nil
-}
-
-// measureTopics sends requests of each kind to warm up, and then reports their rates.
-func (f *fleet) measureTopics(warmup time.Duration, add func(name string, rate float64)) error {
-	measure := func(name string, clients int, request func(ctx context.Context, client int) error) error {
-		if _, err := load.Run(orderOf(clients, warmup), request); err != nil {
+	defer all.close()
+	loads := map[system]*topicLoad{}
+	err = all.each(func(c *contestant) (err error) {
+		c.fleet, err = startFleet(c.leader, largeLayout)
+		if err != nil {
 			return err
 		}
-		for range sized(commitRounds, 1) {
-			r, err := load.Run(orderOf(clients, commitTime), request)
-			if err != nil {
-				return err
-			}
-			add(name, r.PerSecond)
-		}
-		return nil
-	}
-	led, err := f.createLedTopic()
-	if err != nil {
+		led, err := c.fleet.createLedTopic()
+		loads[c.system] = &topicLoad{fleet: c.fleet, led: led}
 		return err
-	}
-	requests := 0
-	alter := func(ctx context.Context, _ int) error { // the last replica leaves the ISRs, or returns
-		requests++
-		return f.alterISRs(ctx, led, replicationFactor-requests%2)
-	}
-	if err := measure("AlterPartition, 1,000 partitions", 1, alter); err != nil {
-		return err
-	}
-	clients := make([]*wire.Client, topicClients)
-	for i := range clients {
-		clients[i] = f.newClient()
-		defer clients[i].Close()
-	}
-	var created atomic.Int64
-	return measure("CreateTopics, 16 clients", topicClients, func(ctx context.Context, client int) error {
-		return createTopic(ctx, clients[client], 1, fmt.Sprintf("topic-%d", created.Add(1)))
 	})
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range loads {
+		for i := range t.clients {
+			t.clients[i] = t.fleet.newClient()
+			defer t.clients[i].Close()
+		}
+	}
+	alter := func(c *contestant, o load.Order) (load.Result, error) { return load.Run(o, loads[c.system].alter) }
+	create := func(c *contestant, o load.Order) (load.Result, error) { return loads[c.system].create(o) }
+	return all.compareRates([]rival{{kafkaNow, 3}, firstSegmentRival},
+		workload{name: "AlterPartition, 1,000 partitions", clients: 1, warmUp: 1000, run: alter},
+		workload{name: "CreateTopics, 16 clients", clients: topicClients, warmUp: 90_000, run: create},
+	)
+}
+
+// topicLoad has the clients of one cluster of measureTopics.
+type topicLoad struct {
+	fleet   *fleet
+	clients [topicClients]*wire.Client
+	led     []*partition
+	altered int // requests so far
+}
+
+// alter makes the last replica leave the ISRs, or return.
+func (t *topicLoad) alter(ctx context.Context, _ int) error {
+	t.altered++
+	return t.fleet.alterISRs(ctx, t.led, replicationFactor-t.altered%2)
+}
+
+// create deletes its topics afterwards, so that a longer warm-up does not leave a larger cluster.
+func (t *topicLoad) create(o load.Order) (load.Result, error) {
+	var names [topicClients][]string
+	r, err := load.Run(o, func(ctx context.Context, client int) error {
+		name := fmt.Sprintf("topic-%d-%d", client, len(names[client]))
+		names[client] = append(names[client], name)
+		return createTopic(ctx, t.clients[client], 1, name)
+	})
+	if err != nil {
+		return r, err
+	}
+	return r, t.fleet.deleteTopics(slices.Concat(names[:]...)...)
 }
 
 // createLedTopic creates the first topic. The first broker leads all of its partitions.

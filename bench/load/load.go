@@ -18,11 +18,12 @@ import (
 // bytes, which is the mean in the metadata of a large cluster. Other systems add their own overhead to the same value.
 const PayloadBytes = 46
 
-// commitTimeout is how long a commit may take. Only a system that has failed takes so long.
-const commitTimeout = 30 * time.Second
+// commitTimeout is how long an order may take beyond its time. Only a system that has failed takes so long.
+const commitTimeout = 2 * time.Minute
 
-// Order asks Clients clients to write records for Millis milliseconds. Each client writes at least one.
-type Order struct{ Clients, Millis int }
+// Order asks Clients clients to write for Millis milliseconds, and at least Records records together. Each client
+// writes at least one.
+type Order struct{ Clients, Millis, Records int }
 
 // Result is the outcome of an Order.
 type Result struct {
@@ -55,7 +56,7 @@ func Serve(in io.Reader, out io.Writer, commit func(ctx context.Context, client 
 // Run carries out one order. It returns the error of the first commit that fails.
 func Run(o Order, commit func(ctx context.Context, client int) error) (Result, error) {
 	end := time.Now().Add(time.Duration(o.Millis) * time.Millisecond)
-	late := fmt.Errorf("a commit takes longer than %s", commitTimeout)
+	late := fmt.Errorf("the commits take longer than %s", commitTimeout)
 	ctx, cancel := context.WithDeadlineCause(context.Background(), end.Add(commitTimeout), late)
 	defer cancel()
 	all := make([][]time.Duration, o.Clients)
@@ -73,7 +74,7 @@ func Run(o Order, commit func(ctx context.Context, client int) error) (Result, e
 				}
 				now := time.Now()
 				all[client] = append(all[client], now.Sub(before))
-				if !now.Before(end) {
+				if !now.Before(end) && len(all[client])*o.Clients >= o.Records {
 					return
 				}
 			}

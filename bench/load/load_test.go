@@ -34,3 +34,14 @@ func TestServe(t *testing.T) {
 		t.Errorf("%+v, want the error of client 2", bad)
 	}
 }
+
+func TestRunCountsRecords(t *testing.T) {
+	var calls atomic.Int64
+	_, err := Run(Order{Clients: 4, Records: 100}, func(context.Context, int) error {
+		calls.Add(1)
+		return nil
+	})
+	if err != nil || calls.Load() != 100 {
+		t.Errorf("%d records, error %v", calls.Load(), err)
+	}
+}

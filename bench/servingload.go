@@ -1,0 +1,216 @@
+//go:build bench && linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"slices"
+	"time"
+
+	"kstorage/internal/kraft/raft"
+)
+
+const (
+	loadTimeout   = 30 * time.Second
+	writeInterval = 200 * time.Millisecond
+
+	// Kafka's defaults.
+	brokerHeartbeatInterval = 2 * time.Second
+	brokerSessionTimeout    = 9 * time.Second
+)
+
+// servingLoad makes many brokers fetch the same metadata over a limited link. Each of its functions may be nil.
+type servingLoad struct {
+	name        string
+	brokers     int
+	gigabits    float64 // that the link carries in a second
+	warmUp      int     // runs on a fast link; see warmUpCount
+	goalSeconds float64 // 0: none
+
+	prepare func(*serving)     // makes the readers lack something
+	change  func(*fleet) error // while the readers fetch
+	undo    func(*fleet) error // makes the change possible again
+}
+
+// compare warms the clusters up, and adds the costs of the following runs.
+func (load servingLoad) compare(all contest, rounds int, costs *figures) error {
+	fast := load
+	fast.name += ", warm-up"
+	fast.gigabits = fastGigabits
+	if err := all.warmUp(load.warmUp, func(c *contestant) error { return fast.run(c, new(figures)) }); err != nil {
+		return err
+	}
+	return all.inTurn(rounds, func(c *contestant) error { return load.run(c, costs) })
+}
+
+// serving is one run of a load on one cluster.
+type serving struct {
+	*contestant
+	readers []*pacedReader
+}
+
+func (load servingLoad) run(c *contestant, costs *figures) error {
+	s := &serving{contestant: c}
+	defer s.disconnectReaders()
+	if err := s.connectReaders(load.brokers, &link{bytesPerSecond: load.gigabits * gigabit}); err != nil {
+		return err
+	}
+	if load.prepare != nil {
+		load.prepare(s)
+	}
+	if err := s.measure(load, costs); err != nil {
+		return fmt.Errorf("%s: %w", load.name, err)
+	}
+	if load.undo != nil {
+		return load.undo(c.fleet)
+	}
+	return nil
+}
+
+// connectReaders gives the first brokers a reader, which has all that is committed.
+func (s *serving) connectReaders(brokers int, over *link) error {
+	committed, epoch, err := s.leader.committed()
+	if err != nil {
+		return err
+	}
+	for _, b := range s.fleet.brokers[:brokers] {
+		r, err := connectReader(s.leader, over, b.id, committed, epoch)
+		s.readers = append(s.readers, r)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *serving) disconnectReaders() {
+	for _, r := range s.readers {
+		r.disconnect()
+	}
+}
+
+func (s *serving) needSnapshot(id raft.SnapshotID) {
+	for _, r := range s.readers {
+		r.needSnapshot(id)
+	}
+}
+
+// measure lets the readers fetch. It measures the leader until all readers have what was committed after the change, or
+// for loadTimeout. A broken connection, an election or a fenced broker is an error.
+func (s *serving) measure(load servingLoad, costs *figures) error {
+	if _, err := s.fleet.slowest(); err != nil { // earlier heartbeats do not count
+		return err
+	}
+	leader := s.leader
+	const resetPeak = "5"
+	if err := os.WriteFile(leader.proc("clear_refs"), []byte(resetPeak), 0); err != nil {
+		return err
+	}
+	cpuBefore, err := leader.cpuTime()
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	stopWriting := s.keepWriting()
+	readers := startReaders(s.readers)
+	finished, err := s.awaitReaders(readers, load.change)
+	took := time.Since(began)
+	cpuAfter, cpuErr := leader.cpuTime()
+	peakMiB, peakErr := peak(leader.PID())
+	slowestWrite, writeErr := stopWriting()
+	readers.close()
+	slowestHeartbeat, fenceErr := s.fleet.slowest()
+	if err := errors.Join(err, cpuErr, peakErr, writeErr, fenceErr); err != nil {
+		return err
+	}
+
+	timeouts := 0
+	for _, r := range s.readers {
+		timeouts += r.timeouts
+	}
+	log.Printf("%s: %s: %d brokers have finished after %v and %d timeouts; the slowest heartbeat took %v",
+		load.name, s.system, finished, took, timeouts, slowestHeartbeat)
+	add := func(f figure, target, sample float64) {
+		f.name = load.name + ": " + f.name
+		f.rivals = []rival{{kafkaNow, target}}
+		costs.add(s.system, sample, f)
+	}
+	if load.goalSeconds > 0 {
+		add(figure{name: "brokers done in 30 s", unit: "%", rate: true}, 1, 100*float64(finished)/float64(load.brokers))
+	}
+	if finished == load.brokers {
+		add(figure{name: "time", unit: "s", limit: load.goalSeconds}, 0, took.Seconds())
+	}
+	add(figure{name: "memory", unit: "MiB"}, 2, peakMiB)
+	add(figure{name: "CPU time", unit: "s"}, 1, (cpuAfter - cpuBefore).Seconds())
+	add(figure{name: "slowest write", unit: "ms"}, 1, milliseconds(slowestWrite))
+	switch {
+	case s.system != ours: // Kafka's figures are of interest all the same
+	case finished < load.brokers:
+		return fmt.Errorf("only %d brokers have finished", finished)
+	case brokerHeartbeatInterval+slowestHeartbeat > brokerSessionTimeout:
+		return fmt.Errorf("a heartbeat took %v, so a default session could have expired", slowestHeartbeat)
+	}
+	return nil
+}
+
+// awaitReaders returns how many readers have finished within loadTimeout.
+func (s *serving) awaitReaders(readers *observers, change func(*fleet) error) (finished int, err error) {
+	deadline := time.Now().Add(loadTimeout)
+	if change != nil {
+		if err := change(s.fleet); err != nil {
+			return 0, err
+		}
+	}
+	// A reader learns of this commit only by a Fetch, and so after its download.
+	// Only a new broker gets the offset of its record as its epoch.
+	s.fleet.extraBrokers++
+	broker := int32(firstBroker + len(s.fleet.brokers) + s.fleet.extraBrokers)
+	offset, err := register(context.Background(), s.fleet.client, broker)
+	if err != nil {
+		return 0, err
+	}
+	waiting := slices.Clone(readers.all)
+	for len(waiting) > 0 && time.Now().Before(deadline) {
+		select {
+		case err := <-readers.ended:
+			return 0, err
+		case <-time.After(10 * time.Millisecond):
+		}
+		waiting = slices.DeleteFunc(waiting, func(o *observer) bool { return o.committed() > offset })
+	}
+	return len(s.readers) - len(waiting), nil
+}
+
+// keepWriting commits a record in each writeInterval, until stop is called.
+func (s *serving) keepWriting() (stop func() (slowest time.Duration, err error)) {
+	var slowest time.Duration
+	ended := make(chan error)
+	stopped := make(chan struct{})
+	go func() {
+		leader := s.leader
+		for {
+			began := time.Now()
+			err := leader.commit(context.Background())
+			slowest = max(slowest, time.Since(began))
+			select {
+			case <-stopped:
+			case <-time.After(writeInterval - time.Since(began)):
+				if err == nil {
+					continue
+				}
+			}
+			ended <- err
+			return
+		}
+	}()
+	return func() (time.Duration, error) {
+		close(stopped)
+		err := <-ended
+		return slowest, err
+	}
+}
