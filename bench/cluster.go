@@ -139,9 +139,18 @@ func removeAll(nodes []*node) {
 	os.RemoveAll(filepath.Dir(nodes[0].Dir))
 }
 
-// until calls done until it returns nil.
+// until calls done until it returns nil. The pauses grow with the wait, so that the attempts do not slow down a system
+// that takes seconds. They add at most 0.5% to its time.
 func (n *node) until(done func(context.Context) error) error {
-	if err := cluster.Poll(pause, done); err != nil {
+	began := time.Now()
+	err := cluster.Poll(pause, func(ctx context.Context) error {
+		err := done(ctx)
+		if err != nil {
+			time.Sleep(time.Since(began)/200 - pause)
+		}
+		return err
+	})
+	if err != nil {
 		return fmt.Errorf("node %d: %w; the end of its log:\n%s", n.ID, err, n.logTail())
 	}
 	return nil
