@@ -172,6 +172,9 @@ func (s *session) runNode(
 	if page != nil {
 		defer page.Close()
 	}
+	if gogc, _ := s.Env("GOGC"); gogc == "" {
+		paceCollector(ctx)
+	}
 	return node.Run(ctx, node.Options{
 		Config:           conf,
 		FS:               disk.OS,
