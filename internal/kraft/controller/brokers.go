@@ -110,7 +110,7 @@ func (c *Controller) checkRegistration(
 		return kerr.DuplicateBrokerRegistration.Code
 	case q.IsMigratingZkBroker:
 		return kerr.BrokerIDNotRegistered.Code
-	case level.SupportsDirectoryAssignment() && !c.validDirectories(q):
+	case level.SupportsDirectoryAssignment() && !c.validDirectories(q, old):
 		return kerr.InvalidRegistration.Code
 	}
 	if code := c.checkBrokerFeatures(claims(q.Features)); code != 0 {
@@ -133,7 +133,7 @@ func validEndpoint(host string, port uint16, securityProtocol int16) bool {
 }
 
 // validDirectories reports whether a broker has log directories, all with distinct ids that no other broker uses.
-func (c *Controller) validDirectories(q *kmsg.BrokerRegistrationRequest) bool {
+func (c *Controller) validDirectories(q *kmsg.BrokerRegistrationRequest, old *metadata.Broker) bool {
 	if len(q.LogDirs) == 0 {
 		return false
 	}
@@ -143,6 +143,10 @@ func (c *Controller) validDirectories(q *kmsg.BrokerRegistrationRequest) bool {
 			return false
 		}
 		seen[dir] = true
+	}
+	isNew := func(dir [16]byte) bool { return old == nil || !slices.Contains(old.LogDirs, uuid.UUID(dir)) }
+	if !slices.ContainsFunc(q.LogDirs, isNew) {
+		return true // no other broker can have registered with them since, so a restart needs no scan of all brokers
 	}
 	taken := func(b *metadata.Broker) bool {
 		return b.ID != q.BrokerID && slices.ContainsFunc(b.LogDirs, func(dir uuid.UUID) bool { return seen[dir] })
@@ -194,7 +198,7 @@ func (c *Controller) unregisterBroker(
 
 // claims returns the ranges of levels with which a broker registers.
 func claims(list []kmsg.BrokerRegistrationRequestFeature) []features.Range {
-	var ranges []features.Range
+	ranges := slices.Grow([]features.Range(nil), len(list))
 	for _, f := range list {
 		ranges = append(ranges, features.Range{Name: f.Name, Min: f.MinSupportedVersion, Max: f.MaxSupportedVersion})
 	}

@@ -314,6 +314,18 @@ func TestSameDirectoryAfterUnregistration(t *testing.T) {
 	}
 }
 
+// TestDirectoryAddedAtRestart: a broker's own directories do not hide one of another broker.
+func TestDirectoryAddedAtRestart(t *testing.T) {
+	w := newWorld(t, feature("metadata.version", 33))
+	w.register(1, 1)
+	w.register(2, 1)
+	q := registration(2, 2)
+	q.LogDirs = append(q.LogDirs, registration(1, 1).LogDirs...)
+	if resp := w.handle(q).(*kmsg.BrokerRegistrationResponse); resp.ErrorCode != kerr.InvalidRegistration.Code {
+		t.Errorf("%+v", resp)
+	}
+}
+
 // TestSettled: a heartbeat waits for what was decided about its broker, and not for others.
 func TestSettled(t *testing.T) {
 	w := newWorld(t, feature("metadata.version", 33))
