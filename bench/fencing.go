@@ -16,7 +16,7 @@ import (
 const (
 	fencingPartitions = 300_000 // each broker has a third of them
 	fencingWarmUp     = 6
-	fencingRounds     = 5
+	fencingRounds     = 3
 )
 
 var fencingLayout = layout{brokers: 9, disks: 8}

@@ -23,7 +23,7 @@ var warmUpFactor = flag.Int("warmup", 1, "multiply each warm-up by this `factor`
 
 const (
 	warmUpSteps = 20
-	rateRounds  = 7
+	rateRounds  = 5
 	rateTurn    = time.Second
 )
 

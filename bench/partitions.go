@@ -122,7 +122,9 @@ func (f *fleet) createAssigned(topics ...kmsg.CreateTopicsRequestTopic) error {
 	}
 	for _, t := range topics {
 		for _, a := range t.ReplicaAssignment {
-			p := &partition{topic: ids[t.Topic], topicName: t.Topic, id: a.Partition, leader: a.Replicas[0], replicas: a.Replicas}
+			p := &partition{
+				topic: ids[t.Topic], topicName: t.Topic, id: a.Partition, leader: a.Replicas[0], replicas: a.Replicas,
+			}
 			for _, id := range p.replicas {
 				b := f.broker(id)
 				b.partitions = append(b.partitions, p)

@@ -21,22 +21,22 @@ type section struct {
 // A measurement that fails may still return the figures that it has.
 type measurement func(*lab) ([]*figure, error)
 
-// published are the sections of docs/benchmarks.md, which run by default.
+// published are the sections of docs/benchmarks.md, in its order. They run by default.
 var published = []section{
-	{"producer", 330, measureProducer, nil},
-	{"controller", 100, together(measureStart, measureIdle, measureFailover), []string{"etcd", "etcdput"}},
+	{"producer", 450, measureProducer, nil},
+	{"fencing", 250, measureFencing, nil},
 	{"restart", 45, measureRestart, nil},
-	{"bootstrap", 60, measureBootstrap, nil},
+	{"controller", 170, together(measureStart, measureIdle, measureFailover), []string{"etcd", "etcdput"}},
+	{"bootstrap", 80, measureBootstrap, nil},
 	{"tools", 75, together(measureTools, measureDescribe, measureDump), []string{"kfeatures"}},
-	{"fencing", 180, measureFencing, nil},
-	{"topics", 165, measureTopics, nil},
-	{"sizing", 500, measureSizing, nil},
+	{"topics", 250, measureTopics, nil},
+	{"servers", 210, measureServers, []string{"etcd", "etcdput"}},
+	{"commits", 65, measureCommits, []string{"commit", "etcdraft", "hashicorpraft"}},
+	{"serving", 500, together(measureSnapshots, measureFetches), nil},
 	{"million", 220, measureLargeRestart, nil},
 	{"commands", 90, together(measureAuto, measureJoin, measureElect), nil},
-	{"serving", 200, together(measureSnapshots, measureFetches), nil},
+	{"sizing", 270, measureSizing, nil},
 	{"recover", 35, together(measureRecover, measureRunningRecover), nil},
-	{"servers", 60, measureServers, []string{"etcd", "etcdput"}},
-	{"commits", 35, measureCommits, []string{"commit", "etcdraft", "hashicorpraft"}},
 }
 
 // optional sections run only by name.

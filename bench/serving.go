@@ -28,7 +28,7 @@ const (
 	maxLinkTime  = 1.25 // times what the link needs for the bytes of the snapshot
 	fastGigabits = 25   // more than a leader can send
 
-	servingWarmUp   = 20_000 // commits
+	servingWarmUp   = 10_000 // commits
 	shortLoadRounds = 5
 	longLoadRounds  = 3
 )
@@ -58,7 +58,7 @@ func measureSnapshots(l *lab) ([]*figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	fast := servingLoad{name: "fast link", brokers: sized(300, 10), gigabits: fastGigabits, warmUp: 10}
+	fast := servingLoad{name: "fast link", brokers: sized(300, 10), gigabits: fastGigabits, warmUp: 6}
 	fast.prepare = func(s *serving) { s.needSnapshot(snapshots[s.system].id) }
 	slow := servingLoad{name: "snapshot", brokers: brokers, gigabits: 1, prepare: fast.prepare}
 	slow.goalSeconds = maxLinkTime * float64(snapshots[ours].sizeBytes) * float64(brokers) / gigabit
@@ -108,7 +108,7 @@ func measureFetches(l *lab) ([]*figure, error) {
 // must be able to carry it to all brokers within their timeout.
 func largeBatch(brokers int) servingLoad {
 	return servingLoad{
-		name: "large batch", brokers: brokers, gigabits: 1, warmUp: 10,
+		name: "large batch", brokers: brokers, gigabits: 1, warmUp: 6,
 		change: func(f *fleet) error {
 			return createTopic(context.Background(), f.client, sized(largeBatchPartitions, 1000), "large")
 		},

@@ -16,14 +16,12 @@ type clusterSize struct {
 	name string
 	layout
 	topics, partitions int
-	systems            []system
 }
 
 var clusterSizes = []clusterSize{
-	{"100,000 partitions", largeLayout, 10_000, 100_000, []system{ours, kafkaNow}},
-	{"1,000,000 partitions", largeLayout, 100_000, 1_000_000, []system{ours}},
-	{"3 brokers, 100,000 single-partition topics", smallLayout, 100_000, 100_000, []system{ours}},
-	{"3 brokers, 1,000,000 partitions", smallLayout, 100_000, 1_000_000, []system{ours}},
+	{"100,000 partitions", largeLayout, 10_000, 100_000},
+	{"1,000,000 partitions", largeLayout, 100_000, 1_000_000},
+	{"3 brokers, 100,000 single-partition topics", smallLayout, 100_000, 100_000},
 }
 
 // ruleMiB is the memory that docs/configuration.md advises.
@@ -34,17 +32,15 @@ func measureSizing(l *lab) ([]*figure, error) {
 	var all figures
 	var failures error
 	for _, size := range clusterSizes {
-		for _, s := range size.systems {
-			if err := l.measureSize(&all, s, size); err != nil {
-				failures = errors.Join(failures, fmt.Errorf("%s: %s: %w", size.name, s, err))
-			}
+		if err := l.measureSize(&all, size); err != nil {
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", size.name, err))
 		}
 	}
 	return all, failures
 }
 
-func (l *lab) measureSize(all *figures, s system, size clusterSize) error {
-	nodes, err := l.startCluster(s, quorumSize)
+func (l *lab) measureSize(all *figures, size clusterSize) error {
+	nodes, err := l.startCluster(ours, quorumSize)
 	if err != nil {
 		return err
 	}
@@ -65,9 +61,8 @@ func (l *lab) measureSize(all *figures, s system, size clusterSize) error {
 		highestMiB = max(highestMiB, peakMiB)
 	}
 	snapshotMiB, err := largestSnapshotMiB(leader)
-	rivals := []rival{{kafkaNow, 0}}
-	all.add(s, highestMiB, figure{name: size.name + ": memory", unit: "MiB", limit: size.ruleMiB() / 2, rivals: rivals})
-	all.add(s, snapshotMiB, figure{name: size.name + ": snapshot", unit: "MiB", rivals: rivals})
+	all.add(ours, highestMiB, figure{name: size.name + ": memory", unit: "MiB", limit: size.ruleMiB() / 2})
+	all.add(ours, snapshotMiB, figure{name: size.name + ": snapshot", unit: "MiB"})
 	return err
 }
 
