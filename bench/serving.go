@@ -14,16 +14,14 @@ import (
 
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/snapshot"
-	"kstorage/internal/testing/cluster"
 )
 
 const (
 	largeBatchPartitions = 9990 // a request can write at most 10,000 records
 	catchUpPartitions    = 100_000
 
-	// These two make a snapshot of about 2.2 MB.
-	snapshotPartitions = 20_000
-	snapshotLogBytes   = 2_250_000
+	snapshotPartitions = 13_000    // about 2 MB
+	snapshotLogBytes   = 2_250_000 // between two snapshots
 
 	maxLinkTime  = 1.25 // times what the link needs for the bytes of the snapshot
 	fastGigabits = 25   // more than a leader can send
@@ -49,11 +47,8 @@ func measureSnapshots(l *lab) ([]*figure, error) {
 		if err := c.startServing(brokers); err != nil {
 			return err
 		}
-		snapshots[c.system], err = c.fleet.makeSnapshot()
-		if err != nil {
-			return err
-		}
-		return l.warmUpCommits(c, servingWarmUp)
+		snapshots[c.system], err = l.warmUpUntilSnapshot(c)
+		return err
 	})
 	if err != nil {
 		return nil, err
@@ -108,7 +103,7 @@ func measureFetches(l *lab) ([]*figure, error) {
 // must be able to carry it to all brokers within their timeout.
 func largeBatch(brokers int) servingLoad {
 	return servingLoad{
-		name: "large batch", brokers: brokers, gigabits: 1, warmUp: 6,
+		name: "large batch", brokers: brokers, gigabits: 1, warmUp: 10,
 		change: func(f *fleet) error {
 			return createTopic(context.Background(), f.client, sized(largeBatchPartitions, 1000), "large")
 		},
@@ -161,15 +156,24 @@ type download struct {
 	sizeBytes int64
 }
 
-func (f *fleet) makeSnapshot() (download, error) {
-	if err := f.fill(snapshotPartitions, topicSize); err != nil {
+// warmUpUntilSnapshot creates topics, and commits until a snapshot has all of them. So all systems serve the same data.
+func (l *lab) warmUpUntilSnapshot(c *contestant) (download, error) {
+	if err := c.fleet.fill(snapshotPartitions, topicSize); err != nil {
 		return download{}, err
 	}
-	id, err := f.leader.newestSnapshot()
+	filled, _, err := c.leader.committed()
 	if err != nil {
 		return download{}, err
 	}
-	file, err := os.Stat(filepath.Join(f.leader.logDir(), id.String()))
+	var id snapshot.ID
+	for id.EndOffset < int64(filled) {
+		if err := l.warmUpCommits(c, servingWarmUp); err != nil {
+			return download{}, err
+		}
+		id = c.leader.newestSnapshot()
+	}
+	time.Sleep(time.Second) // a snapshot is served some time after it has its name
+	file, err := os.Stat(filepath.Join(c.leader.logDir(), id.String()))
 	if err != nil {
 		return download{}, err
 	}
@@ -177,17 +181,10 @@ func (f *fleet) makeSnapshot() (download, error) {
 	return download{raft.SnapshotID{EndOffset: raft.Offset(id.EndOffset), Epoch: raft.Epoch(id.Epoch)}, file.Size()}, nil
 }
 
-// newestSnapshot waits until the node has a snapshot besides the zero checkpoint, and writes none.
-func (n *node) newestSnapshot() (id snapshot.ID, err error) {
-	err = cluster.Until("a snapshot", func() bool {
-		time.Sleep(time.Second) // it begins after the response, and is served some time after it has its name
-		partial, _ := filepath.Glob(n.Path("data/*/*.part"))
-		complete, _ := filepath.Glob(n.Path("data/*/*" + snapshot.Suffix))
-		if len(partial) > 0 || len(complete) == 0 {
-			return false
-		}
-		id, _ = snapshot.ParseName(filepath.Base(slices.Max(complete)))
-		return id.EndOffset > 0
-	})
-	return id, err
+func (n *node) newestSnapshot() (id snapshot.ID) {
+	paths, _ := filepath.Glob(filepath.Join(n.logDir(), "*"+snapshot.Suffix))
+	if len(paths) > 0 {
+		id, _ = snapshot.ParseName(filepath.Base(slices.Max(paths)))
+	}
+	return id
 }
