@@ -101,6 +101,7 @@ func (c *connection) writeWithPayload(response kmsg.Response, correlationID int3
 		return err
 	}
 	defer c.payload.Close()
+	c.flightBytes = size
 	head, tail := frameAround(c.responseBuf, response, correlationID, size)
 	sent := 0
 	file, position := c.payload.File()

@@ -415,6 +415,36 @@ func TestPayloadsShareBudget(t *testing.T) {
 	})
 }
 
+func TestBudgetFollowsLink(t *testing.T) {
+	for _, test := range []struct {
+		name, client string
+		timePerMiB   time.Duration
+		wantMiB      int32
+	}{
+		{"a slow link", "", 10 * time.Millisecond, 8},
+		{"a fast link", "", 4 * time.Millisecond, 16},
+		{"a voter's fast link", voterClient, 4 * time.Millisecond, 8},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := startServer(newPayload(1 << 20).serve)
+			c := s.dial()
+			for range 64 {
+				time.Sleep(test.timePerMiB)
+				c.Write(AppendRequest(nil, testFetch, Self{ClientID: test.client}, 1))
+				read(t, c)
+			}
+			if got := s.limits.shareBytes() >> 20; got != test.wantMiB {
+				t.Errorf("%s: the budget is %d MiB, not %d", test.name, got, test.wantMiB)
+			}
+			time.Sleep(arrivalWindow)
+			if got := s.limits.shareBytes(); got != inFlightBytes {
+				t.Errorf("%s: the budget is still %d bytes", test.name, got)
+			}
+			s.stop(t)
+		})
+	}
+}
+
 // TestUnreadPayloadsAreBounded has clients that ask for much and read nothing. Each holds a piece, and no turn.
 func TestUnreadPayloadsAreBounded(t *testing.T) {
 	const clients, size = 150, 8 << 20
