@@ -26,7 +26,14 @@ const heartbeatGap = 3 * time.Millisecond
 const longSessions = "broker.session.timeout.ms=3600000"
 
 // fleetSettings let a fleet pause its heartbeats, and predict its leaders however long it runs.
-var fleetSettings = []string{longSessions, "auto.leader.rebalance.enable=false"}
+func fleetSettings(s system) []string {
+	settings := []string{longSessions, "auto.leader.rebalance.enable=false"}
+	if s == kafkaNow { // Kafka's voters queue behind the brokers, and would replace their leader during a load
+		settings = append(settings,
+			"controller.quorum.fetch.timeout.ms=20000", "controller.quorum.request.timeout.ms=20000")
+	}
+	return settings
+}
 
 // lightBroker is a broker as a controller sees it: it registers and sends heartbeats. It serves no clients.
 type lightBroker struct {

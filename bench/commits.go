@@ -23,7 +23,7 @@ func measureCommits(l *lab) ([]*figure, error) {
 
 // measureServers measures whole servers, with a connection for each client.
 func measureServers(l *lab) ([]*figure, error) {
-	return l.compareCommits(ours, rival{kafkaNow, 1}, rival{etcd, 1})
+	return l.compareCommits(ours, rival{kafkaNow, 3}, rival{etcd, 1})
 }
 
 func (l *lab) compareCommits(subject system, rivals ...rival) ([]*figure, error) {

@@ -22,7 +22,7 @@ const (
 	idleTime   = 30 * time.Second
 	idleRounds = 3
 
-	failoverRounds = 3
+	failoverRounds = 5
 	failoverWarmUp = 3000 // requests before each crash, because the last one has left a new process
 )
 

@@ -122,8 +122,9 @@ func (all contest) compareRates(rivals []rival, workloads ...workload) (figures,
 // rates, whose last ones should be steady.
 func (c *contestant) warmUp(workloads []workload) error {
 	var rates figures
-	for _, w := range slices.Repeat(workloads, sized(warmUpSteps**warmUpFactor, 1)) {
-		records := warmUpCount(c.system, w.warmUp) / warmUpSteps / *warmUpFactor
+	steps := warmUpSteps * *warmUpFactor
+	for _, w := range slices.Repeat(workloads, sized(steps, 1)) {
+		records := warmUpCount(c.system, w.warmUp) / steps
 		r, err := w.run(c, load.Order{Clients: w.clients, Records: records})
 		if err != nil {
 			return fmt.Errorf("warm up %s: %w", w.name, err)

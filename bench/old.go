@@ -72,7 +72,7 @@ func (l *lab) startOldContest() (contest, error) {
 	create := func(s system, voters int) ([]*node, error) {
 		nodes, err := l.newOldCluster(s, voters)
 		for _, n := range nodes {
-			err = errors.Join(err, n.Configure(fleetSettings...))
+			err = errors.Join(err, n.Configure(fleetSettings(s)...))
 		}
 		return nodes, err
 	}

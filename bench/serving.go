@@ -26,7 +26,7 @@ const (
 	maxLinkTime  = 1.25 // times what the link needs for the bytes of the snapshot
 	fastGigabits = 25   // more than a leader can send
 
-	servingWarmUp   = 10_000 // commits
+	servingWarmUp   = 20_000 // commits
 	shortLoadRounds = 5
 	longLoadRounds  = 3
 )
@@ -53,7 +53,7 @@ func measureSnapshots(l *lab) ([]*figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	fast := servingLoad{name: "fast link", brokers: sized(300, 10), gigabits: fastGigabits, warmUp: 6}
+	fast := servingLoad{name: "fast link", brokers: sized(300, 10), gigabits: fastGigabits, warmUp: 20}
 	fast.prepare = func(s *serving) { s.needSnapshot(snapshots[s.system].id) }
 	slow := servingLoad{name: "snapshot", brokers: brokers, gigabits: 1, prepare: fast.prepare}
 	slow.goalSeconds = maxLinkTime * float64(snapshots[ours].sizeBytes) * float64(brokers) / gigabit
@@ -132,14 +132,9 @@ func catchUp(all contest, brokers int) (servingLoad, error) {
 // servingCluster returns a newCluster that also calls configure for each node.
 func (l *lab) servingCluster(configure func(*node) error) func(system, int) ([]*node, error) {
 	return func(s system, voters int) ([]*node, error) {
-		settings := slices.Clone(fleetSettings)
-		if s == kafkaNow { // Kafka's voters queue behind the brokers, and would replace their leader during a load
-			settings = append(settings,
-				"controller.quorum.fetch.timeout.ms=20000", "controller.quorum.request.timeout.ms=20000")
-		}
 		nodes, err := l.newCluster(s, voters)
 		for _, n := range nodes {
-			err = errors.Join(err, n.Configure(settings...), configure(n))
+			err = errors.Join(err, n.Configure(fleetSettings(s)...), configure(n))
 		}
 		return nodes, err
 	}

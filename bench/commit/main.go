@@ -1,7 +1,7 @@
 //go:build bench && linux
 
-// Command commit runs a node as `kstorage start` does, with clients that are goroutines of its process. Its argument is
-// the configuration file. It takes orders as load.Serve does.
+// Command commit runs a node with clients that are goroutines of its process. Like its rivals, it keeps Go's default
+// garbage collection. Its argument is the configuration file. It takes orders as load.Serve does.
 package main
 
 import (

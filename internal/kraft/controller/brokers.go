@@ -198,7 +198,7 @@ func (c *Controller) unregisterBroker(
 
 // claims returns the ranges of levels with which a broker registers.
 func claims(list []kmsg.BrokerRegistrationRequestFeature) []features.Range {
-	ranges := slices.Grow([]features.Range(nil), len(list))
+	var ranges []features.Range
 	for _, f := range list {
 		ranges = append(ranges, features.Range{Name: f.Name, Min: f.MinSupportedVersion, Max: f.MaxSupportedVersion})
 	}
