@@ -153,6 +153,7 @@ func leavePartitionsBehind(t *testing.T, r *release) {
 	last.restartForLeaders()
 	last.cluster().waitPartitions(t, "all replicas in sync", partition.inSync)
 	last.writeAndCount(4, "orders", "single")
+	last.cluster().tool(t, topicTool, "--delete --if-exists --topic single") // it would not survive the lost disk below
 	other.stop()
 	last.stop()
 	last.auto(0, noMessage)
