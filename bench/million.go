@@ -245,7 +245,7 @@ func (m *million) measure(
 ) (startFigures, error) {
 	f := startFigures{
 		time:   &figure{name: name, unit: "s", rivals: []rival{{kafka, 10}}},
-		cpu:    &figure{name: name + ": CPU time", unit: "s", rivals: []rival{{kafka, 15}}},
+		cpu:    &figure{name: name + ": CPU time", unit: "s", unlisted: true, rivals: []rival{{kafka, 15}}},
 		memory: &figure{name: name + ": memory", unit: "MiB", rivals: []rival{{kafka, 0}}},
 	}
 	end, err := prepare(m.began())
