@@ -26,7 +26,7 @@ const (
 	lostFound = "lost+found"
 )
 
-// occupants says whose files a log directory has. What cannot be read may be anybody's.
+// occupants says whose files a log directory has. An unreadable one may have files of any service.
 type occupants struct {
 	mayHaveKafka   bool
 	mayHaveForeign bool
