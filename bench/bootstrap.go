@@ -29,7 +29,7 @@ var (
 // cluster. Kafka does the same work in both cases, so its samples serve both figures.
 func measureBootstrap(l *lab) ([]*figure, error) {
 	local := &figure{name: "empty disks to a quorum of three", unit: "ms", rivals: []rival{{kafka, 30}}}
-	err := local.inTurn(bootstrapRounds, func(s system) (time.Duration, error) {
+	err := local.measureCold(bootstrapRounds, func(s system) (time.Duration, error) {
 		return l.bootstrapOnce(s, l.newQuorum())
 	})
 	if err != nil {
@@ -39,7 +39,7 @@ func measureBootstrap(l *lab) ([]*figure, error) {
 	for _, sample := range local.samples[kafka] {
 		listening.add(kafka, sample)
 	}
-	return []*figure{local, listening}, listening.inTurn(listeningRounds, l.bootstrapByName)
+	return []*figure{local, listening}, listening.measureCold(listeningRounds, l.bootstrapByName)
 }
 
 func (l *lab) newQuorum() cluster.Quorum {

@@ -204,11 +204,12 @@ func register(ctx context.Context, client *wire.Client, broker int32) (offset in
 }
 
 // kafkaFeatures returns the ranges of a Kafka broker. With one more it would be a kstorage broker, which has no topics.
-func kafkaFeatures() []features.Range {
+// They are computed once, because the clients share the processors with the servers.
+var kafkaFeatures = sync.OnceValue(func() []features.Range {
 	return slices.DeleteFunc(features.Claims(false), func(r features.Range) bool {
 		return r.Name == features.ClusterIDName
 	})
-}
+})
 
 // registration returns the request of a broker with one disk and no rack.
 func registration(broker int32) *kmsg.BrokerRegistrationRequest {

@@ -47,9 +47,9 @@ func (l *lab) compareCommits(subject system, rivals ...rival) ([]*figure, error)
 	}
 	run := func(c *contestant, o load.Order) (load.Result, error) { return orders[c.system](o) }
 	return all.compareRates(rivals,
-		workload{name: "clients: 1", clients: 1, warmUp: 5000, run: run},
-		workload{name: "clients: 16", clients: 16, warmUp: 90_000, run: run},
-		workload{name: "clients: 256", clients: mostClients, warmUp: 50_000, run: run},
+		workload{name: "clients: 1", clients: 1, warmUp: 10_000, run: run},
+		workload{name: "clients: 16", clients: 16, warmUp: 120_000, run: run},
+		workload{name: "clients: 256", clients: mostClients, warmUp: 70_000, run: run},
 	)
 }
 

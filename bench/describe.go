@@ -42,5 +42,5 @@ func measureDescribe(l *lab) ([]*figure, error) {
 		}
 		return took, nil
 	}
-	return []*figure{f}, f.inTurn(describeRounds, once)
+	return []*figure{f}, f.measureCold(describeRounds, once)
 }

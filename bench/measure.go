@@ -43,7 +43,7 @@ func measureStart(l *lab) ([]*figure, error) {
 		err = nodes[0].untilActive()
 		return time.Since(began), err
 	}
-	return []*figure{f}, f.inTurn(startRounds, once)
+	return []*figure{f}, f.measureCold(startRounds, once)
 }
 
 func measureIdle(l *lab) ([]*figure, error) {

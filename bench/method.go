@@ -23,7 +23,7 @@ var warmUpFactor = flag.Int("warmup", 1, "multiply each warm-up by this `factor`
 
 const (
 	warmUpSteps = 20
-	rateRounds  = 5
+	rateRounds  = 9
 	rateTurn    = time.Second
 )
 
@@ -42,9 +42,9 @@ type rounds struct {
 	count  int
 }
 
-// inTurn measures starts or tools. The first run of each system does not count, because it reads the files from the
-// disk.
-func (f *figure) inTurn(all []rounds, once func(system) (time.Duration, error)) error {
+// measureCold measures starts or tools. The first run of each system does not count, because it reads the files from
+// the disk.
+func (f *figure) measureCold(all []rounds, once func(system) (time.Duration, error)) error {
 	for _, r := range all {
 		if _, err := once(r.system); err != nil {
 			return err
@@ -98,7 +98,7 @@ type workload struct {
 
 // compareRates measures the workloads. The first contestant is kstorage.
 func (all contest) compareRates(rivals []rival, workloads ...workload) (figures, error) {
-	if err := all.each(func(c *contestant) error { return c.warmUp(workloads) }); err != nil {
+	if err := all.each(func(c *contestant) error { return c.warmUpRates(workloads) }); err != nil {
 		return nil, err
 	}
 	var rates figures
@@ -118,9 +118,9 @@ func (all contest) compareRates(rivals []rival, workloads ...workload) (figures,
 	return rates, nil
 }
 
-// warmUp mixes the workloads, because Java discards compiled code when a new workload takes other branches. It logs the
-// rates, whose last ones should be steady.
-func (c *contestant) warmUp(workloads []workload) error {
+// warmUpRates mixes the workloads, because Java discards compiled code when a new workload takes other branches. It
+// logs the rates, whose last ones should be steady.
+func (c *contestant) warmUpRates(workloads []workload) error {
 	var rates figures
 	steps := warmUpSteps * *warmUpFactor
 	for _, w := range slices.Repeat(workloads, sized(steps, 1)) {

@@ -60,7 +60,7 @@ func measureDump(l *lab) ([]*figure, error) {
 		}
 		return time.Since(began), nil
 	}
-	return []*figure{took}, took.inTurn(dumpRounds, once)
+	return []*figure{took}, took.measureCold(dumpRounds, once)
 }
 
 func writeFile(path string, write func(io.Writer) error) error {

@@ -46,7 +46,7 @@ func measureRestart(l *lab) ([]*figure, error) {
 		defer removeAll(nodes)
 		controllers[r.system] = nodes[0]
 	}
-	return []*figure{f}, f.inTurn(restartRounds, func(s system) (time.Duration, error) {
+	return []*figure{f}, f.measureCold(restartRounds, func(s system) (time.Duration, error) {
 		n := controllers[s]
 		began := time.Now()
 		if err := n.start(); err != nil {

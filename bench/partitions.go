@@ -206,15 +206,27 @@ func (f *fleet) restoreLeaders(b *lightBroker) error {
 			p.leaderEpoch++
 			p.epoch++
 		}
-		r, err := f.client.Do(context.Background(), q)
-		if err != nil {
-			return err
-		}
-		if err := failed(r, r.(*kmsg.ElectLeadersResponse).ErrorCode); err != nil {
+		if err := f.electLeaders(q); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (f *fleet) electLeaders(q *kmsg.ElectLeadersRequest) error {
+	r, err := f.client.Do(context.Background(), q)
+	if err != nil {
+		return err
+	}
+	response := r.(*kmsg.ElectLeadersResponse)
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			if err := failed(r, p.ErrorCode); err != nil {
+				return err
+			}
+		}
+	}
+	return failed(r, response.ErrorCode)
 }
 
 // alterISRs makes the first inSync replicas the ISR of each partition. The partitions must have the same leader.

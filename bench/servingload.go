@@ -37,14 +37,14 @@ type servingLoad struct {
 }
 
 // compare warms the clusters up, and adds the costs of the following runs.
-func (load servingLoad) compare(all contest, rounds int, costs *figures) error {
-	fast := load
+func (sl servingLoad) compare(all contest, rounds int, costs *figures) error {
+	fast := sl
 	fast.name += ", warm-up"
 	fast.gigabits = fastGigabits
-	if err := all.warmUp(load.warmUp, func(c *contestant) error { return fast.run(c, new(figures)) }); err != nil {
+	if err := all.warmUp(sl.warmUp, func(c *contestant) error { return fast.run(c, new(figures)) }); err != nil {
 		return err
 	}
-	return all.inTurn(rounds, func(c *contestant) error { return load.run(c, costs) })
+	return all.inTurn(rounds, func(c *contestant) error { return sl.run(c, costs) })
 }
 
 // serving is one run of a load on one cluster.
@@ -53,20 +53,20 @@ type serving struct {
 	readers []*pacedReader
 }
 
-func (load servingLoad) run(c *contestant, costs *figures) error {
+func (sl servingLoad) run(c *contestant, costs *figures) error {
 	s := &serving{contestant: c}
 	defer s.disconnectReaders()
-	if err := s.connectReaders(load.brokers, &link{bytesPerSecond: load.gigabits * gigabit}); err != nil {
+	if err := s.connectReaders(sl.brokers, &link{bytesPerSecond: sl.gigabits * gigabit}); err != nil {
 		return err
 	}
-	if load.prepare != nil {
-		load.prepare(s)
+	if sl.prepare != nil {
+		sl.prepare(s)
 	}
-	if err := s.measure(load, costs); err != nil {
-		return fmt.Errorf("%s: %w", load.name, err)
+	if err := s.measure(sl, costs); err != nil {
+		return fmt.Errorf("%s: %w", sl.name, err)
 	}
-	if load.undo != nil {
-		return load.undo(c.fleet)
+	if sl.undo != nil {
+		return sl.undo(c.fleet)
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func (s *serving) needSnapshot(id raft.SnapshotID) {
 
 // measure lets the readers fetch. It measures the leader until all readers have what was committed after the change, or
 // for loadTimeout. A broken connection, an election or a fenced broker is an error.
-func (s *serving) measure(load servingLoad, costs *figures) error {
+func (s *serving) measure(sl servingLoad, costs *figures) error {
 	if _, err := s.fleet.slowest(); err != nil { // earlier heartbeats do not count
 		return err
 	}
@@ -117,7 +117,7 @@ func (s *serving) measure(load servingLoad, costs *figures) error {
 	began := time.Now()
 	stopWriting := s.keepWriting()
 	readers := startReaders(s.readers)
-	finished, err := s.awaitReaders(readers, load.change)
+	finished, err := s.awaitReaders(readers, sl.change)
 	took := time.Since(began)
 	cpuAfter, cpuErr := leader.cpuTime()
 	peakMiB, peakErr := peak(leader.PID())
@@ -133,24 +133,24 @@ func (s *serving) measure(load servingLoad, costs *figures) error {
 		timeouts += r.timeouts
 	}
 	log.Printf("%s: %s: %d brokers have finished after %v and %d timeouts; the slowest heartbeat took %v",
-		load.name, s.system, finished, took, timeouts, slowestHeartbeat)
+		sl.name, s.system, finished, took, timeouts, slowestHeartbeat)
 	add := func(f figure, target, sample float64) {
-		f.name = load.name + ": " + f.name
+		f.name = sl.name + ": " + f.name
 		f.rivals = []rival{{kafkaNow, target}}
 		costs.add(s.system, sample, f)
 	}
-	if load.goalSeconds > 0 {
-		add(figure{name: "brokers done in 30 s", unit: "%", rate: true}, 1, 100*float64(finished)/float64(load.brokers))
+	if sl.goalSeconds > 0 {
+		add(figure{name: "brokers done in 30 s", unit: "%", rate: true}, 1, 100*float64(finished)/float64(sl.brokers))
 	}
-	if finished == load.brokers {
-		add(figure{name: "time", unit: "s", limit: load.goalSeconds}, 0, took.Seconds())
+	if finished == sl.brokers {
+		add(figure{name: "time", unit: "s", limit: sl.goalSeconds}, 0, took.Seconds())
 	}
 	add(figure{name: "memory", unit: "MiB"}, 2, peakMiB)
 	add(figure{name: "CPU time", unit: "s"}, 1, (cpuAfter - cpuBefore).Seconds())
 	add(figure{name: "slowest write", unit: "ms"}, 1, milliseconds(slowestWrite))
 	switch {
 	case s.system != ours: // Kafka's figures are of interest all the same
-	case finished < load.brokers:
+	case finished < sl.brokers:
 		return fmt.Errorf("only %d brokers have finished", finished)
 	case brokerHeartbeatInterval+slowestHeartbeat > brokerSessionTimeout:
 		return fmt.Errorf("a heartbeat took %v, so a default session could have expired", slowestHeartbeat)

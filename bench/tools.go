@@ -53,7 +53,7 @@ func (l *lab) measureTool(name string, arguments func(config string) []string, a
 		}
 		return cmd, os.RemoveAll(data)
 	}
-	err = took.inTurn(toolRounds, func(s system) (time.Duration, error) {
+	err = took.measureCold(toolRounds, func(s system) (time.Duration, error) {
 		cmd, err := command(s)
 		if err != nil {
 			return 0, err
