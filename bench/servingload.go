@@ -142,11 +142,11 @@ func (s *serving) measure(sl servingLoad, costs *figures) error {
 	if sl.goalSeconds > 0 {
 		add(figure{name: "brokers done in 30 s", unit: "%", rate: true}, 1, 100*float64(finished)/float64(sl.brokers))
 	}
-	if finished == sl.brokers {
+	if finished == sl.brokers { // the times of unfinished work cannot be compared
 		add(figure{name: "time", unit: "s", limit: sl.goalSeconds}, 0, took.Seconds())
+		add(figure{name: "CPU time", unit: "s"}, 1, (cpuAfter - cpuBefore).Seconds())
 	}
 	add(figure{name: "memory", unit: "MiB"}, 2, peakMiB)
-	add(figure{name: "CPU time", unit: "s"}, 1, (cpuAfter - cpuBefore).Seconds())
 	add(figure{name: "slowest write", unit: "ms"}, 1, milliseconds(slowestWrite))
 	switch {
 	case s.system != ours: // Kafka's figures are of interest all the same

@@ -50,7 +50,7 @@ func measureTopics(l *lab) ([]*figure, error) {
 	defer all.close()
 	loads := map[system]*topicLoad{}
 	err = all.each(func(c *contestant) (err error) {
-		c.fleet, err = startFleet(c.leader, largeLayout)
+		c.fleet, err = startFleetOf(c.leader, largeLayout, brokerHeartbeatInterval)
 		if err != nil {
 			return err
 		}
