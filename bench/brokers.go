@@ -25,9 +25,12 @@ const heartbeatGap = 3 * time.Millisecond
 // longSessions keeps a controller from fencing a broker whose heartbeats are late.
 const longSessions = "broker.session.timeout.ms=3600000"
 
+// noRebalance keeps a controller from changing leaders every five minutes, which a fleet cannot predict.
+const noRebalance = "auto.leader.rebalance.enable=false"
+
 // fleetSettings let a fleet pause its heartbeats, and predict its leaders however long it runs.
 func fleetSettings(s system) []string {
-	settings := []string{longSessions, "auto.leader.rebalance.enable=false"}
+	settings := []string{longSessions, noRebalance}
 	if s == kafkaNow { // Kafka's voters queue behind the brokers, and would replace their leader during a load
 		settings = append(settings,
 			"controller.quorum.fetch.timeout.ms=20000", "controller.quorum.request.timeout.ms=20000")

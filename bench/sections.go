@@ -23,20 +23,20 @@ type measurement func(*lab) ([]*figure, error)
 
 // published are the sections of docs/benchmarks.md, in its order. They run by default.
 var published = []section{
-	{"producer", 450, measureProducer, nil},
-	{"fencing", 250, measureFencing, nil},
-	{"restart", 45, measureRestart, nil},
-	{"controller", 170, together(measureStart, measureIdle, measureFailover), []string{"etcd", "etcdput"}},
-	{"bootstrap", 80, measureBootstrap, nil},
-	{"tools", 75, together(measureTools, measureDescribe, measureDump), []string{"kfeatures"}},
-	{"topics", 250, measureTopics, nil},
-	{"servers", 210, measureServers, []string{"etcd", "etcdput"}},
-	{"commits", 65, measureCommits, []string{"commit", "etcdraft", "hashicorpraft"}},
-	{"serving", 500, together(measureSnapshots, measureFetches), nil},
-	{"million", 220, measureLargeRestart, nil},
-	{"commands", 90, together(measureAuto, measureJoin, measureElect), nil},
-	{"sizing", 270, measureSizing, nil},
-	{"recover", 35, together(measureRecover, measureRunningRecover), nil},
+	{"producer", 480, measureProducer, nil},
+	{"fencing", 490, measureFencing, nil},
+	{"restart", 70, measureRestart, nil},
+	{"controller", 200, together(measureStart, measureIdle, measureFailover), []string{"etcd", "etcdput"}},
+	{"bootstrap", 90, measureBootstrap, nil},
+	{"tools", 160, together(measureTools, measureDescribe, measureDump), []string{"kfeatures"}},
+	{"topics", 390, measureTopics, nil},
+	{"servers", 340, measureServers, []string{"etcd", "etcdput"}},
+	{"commits", 120, measureCommits, []string{"commit", "etcdraft", "hashicorpraft"}},
+	{"serving", 520, together(measureSnapshots, measureFetches), nil},
+	{"million", 300, measureLargeRestart, nil},
+	{"commands", 120, together(measureAuto, measureJoin, measureElect), nil},
+	{"sizing", 400, measureSizing, nil},
+	{"recover", 60, together(measureRecover, measureRunningRecover), nil},
 }
 
 // optional sections run only by name.

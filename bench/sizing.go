@@ -40,11 +40,19 @@ func measureSizing(l *lab) ([]*figure, error) {
 }
 
 func (l *lab) measureSize(all *figures, size clusterSize) error {
-	nodes, err := l.startCluster(ours, quorumSize)
+	nodes, err := l.newCluster(ours, quorumSize)
 	if err != nil {
 		return err
 	}
 	defer removeAll(nodes)
+	for _, n := range nodes {
+		if err := n.Configure(noRebalance); err != nil {
+			return err
+		}
+	}
+	if err := startAll(nodes); err != nil {
+		return err
+	}
 	leader, err := caughtUp(nodes)
 	if err != nil {
 		return err
