@@ -81,9 +81,12 @@ func TestWarnings(t *testing.T) {
 			[]string{"is not canonical base64"}},
 		{"cluster id of old", map[string]string{"/d1/meta.properties": v1},
 			func(o *Options) { o.ClusterID, o.IgnoreFormatted = nil, true }, nil},
-		{"mount point as log directory", map[string]string{"/d2/lost+found/": ""}, func(*Options) {},
+		{"mount point of a controller", map[string]string{"/d2/lost+found/": ""}, func(*Options) {}, nil},
+		{"mount point of a combined node", map[string]string{"/d2/lost+found/": ""}, func(o *Options) { o.Broker = true },
 			[]string{"/d2 contains lost+found"}},
-		{"file lost+found", map[string]string{"/d2/lost+found": ""}, func(*Options) {}, nil},
+		{"mount point of a broker", map[string]string{"/d2/lost+found/": ""},
+			func(o *Options) { o.Controller, o.Standalone = false, false }, []string{"/d2 contains lost+found"}},
+		{"file lost+found", map[string]string{"/d2/lost+found": ""}, func(o *Options) { o.Broker = true }, nil},
 		{"controller without its metadata log", map[string]string{"/d2/meta.properties": v1},
 			func(o *Options) {
 				o.ClusterID, o.IgnoreFormatted, o.Standalone, o.NoInitialControllers = nil, true, false, true

@@ -52,8 +52,8 @@ func (p *planner) warnClusterID() {
 
 func (p *planner) warnDirectories() {
 	p.warnOfZooKeeper()
-	p.Warnings = append(p.Warnings, logdir.Hazards(p.disk, p.options.LogDirs)...)
-	if p.options.Broker || !p.options.Controller {
+	if p.options.Broker || !p.options.Controller { // only a broker takes each subdirectory for a partition
+		p.Warnings = append(p.Warnings, logdir.Hazards(p.disk, p.options.LogDirs)...)
 		p.Warnings = append(p.Warnings, logdir.NewBrokerHazards(p.disk, p.options.LogDirs)...)
 	}
 	if slices.Contains(p.Formatted, p.options.MetadataLogDir) {

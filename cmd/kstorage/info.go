@@ -72,7 +72,7 @@ func (s *session) info(o *cli.ConfigOptions) error {
 	conf, err := s.Config(o)
 	if broker, ok := errors.AsType[*config.ZooKeeperBroker](err); ok { // a migration needs its cluster id
 		ensemble := metaprops.Load(broker.LogDirs, broker.MetadataLogDir, disk.OS)
-		node := infoNode{id: broker.BrokerID, logDirs: broker.LogDirs}
+		node := infoNode{id: broker.BrokerID, logDirs: broker.LogDirs, isBroker: true}
 		return s.printInfo(node, ensemble, ensemble.ZooKeeperReport(broker.BrokerID))
 	}
 	if err != nil {
@@ -83,7 +83,7 @@ func (s *session) info(o *cli.ConfigOptions) error {
 	if conf.IsController { // a broker that was only started has the same files as one that was formatted before
 		ensemble = logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS)
 	}
-	node := infoNode{id: conf.NodeID, logDirs: conf.LogDirs, isController: conf.IsController}
+	node := infoNode{id: conf.NodeID, logDirs: conf.LogDirs, isBroker: conf.IsBroker, isController: conf.IsController}
 	return s.printInfo(node, ensemble, ensemble.Report(conf.NodeID))
 }
 
@@ -91,6 +91,7 @@ func (s *session) info(o *cli.ConfigOptions) error {
 type infoNode struct {
 	id           int32
 	logDirs      []string
+	isBroker     bool
 	isController bool
 }
 
@@ -99,7 +100,9 @@ func (s *session) printInfo(node infoNode, ensemble metaprops.Ensemble, report m
 		return s.explain(report.Unreadable)
 	}
 	s.WarnAll(report.Warnings)
-	s.WarnAll(logdir.Hazards(disk.OS, node.logDirs))
+	if node.isBroker {
+		s.WarnAll(logdir.Hazards(disk.OS, node.logDirs))
+	}
 	s.WarnAll(logdir.BootstrapWarnings(disk.OS, ensemble.MetadataDir))
 	var bootstrap storedlog.BootstrapFiles
 	var unreadable error

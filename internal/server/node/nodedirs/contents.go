@@ -84,7 +84,7 @@ func (st *Storage) checkContents() error {
 		errs = append(errs, p)
 	}
 	if len(lost) > 0 {
-		st.log.Info("Ignoring lost+found; Apache Kafka refuses to start with it", "dirs", strings.Join(lost, ", "))
+		st.log.Info("Ignoring lost+found; a Kafka broker refuses to start with it", "dirs", strings.Join(lost, ", "))
 	}
 	return errors.Join(errs...)
 }

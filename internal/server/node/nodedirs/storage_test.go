@@ -352,7 +352,7 @@ func TestStorageOpens(t *testing.T) {
 		{"plain files and lost+found in a formatted directory", brokerOn("/d1"),
 			files{"/d1/meta.properties": formatted, "/d1/lost+found/": "", "/d1/notes": "",
 				"/d1/recovery-point-offset-checkpoint": ""}, nil, nil,
-			[]string{`msg="Ignoring lost+found; Apache Kafka refuses to start with it" dirs=/d1`}},
+			[]string{`msg="Ignoring lost+found; a Kafka broker refuses to start with it" dirs=/d1`}},
 		{"a disk is added", controllerOn("/d1", "/d2"), files{"/d1/meta.properties": formatted}, nil,
 			map[string]want{"/d1": {1, clusterA, dirA}, "/d2": {1, clusterA, ""}},
 			[]string{"level=WARN", "dir=/d2", "mounted"}},
