@@ -3,6 +3,7 @@
 package interop
 
 import (
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -22,6 +23,10 @@ func TestChangedLayouts(t *testing.T) {
 	for _, r := range releases {
 		t.Run(r.version+"/broker", func(t *testing.T) { leavePartitionsBehind(t, r) })
 		t.Run(r.version+"/combined", func(t *testing.T) { moveLogOfVoter(t, r, "broker,controller") })
+		t.Run(r.version+"/future", func(t *testing.T) {
+			sweep.Only(t)
+			interruptMove(t, r)
+		})
 		t.Run(r.version+"/controller", func(t *testing.T) {
 			sweep.Only(t)
 			moveLogOfVoter(t, r, "controller")
@@ -166,6 +171,41 @@ func leavePartitionsBehind(t *testing.T, r *release) {
 	electAsAdvised(t, waiting)
 	waiting.wait(t, started)
 	last.writeAndCount(6, "orders")
+}
+
+// interruptMove stops a broker while it moves a partition from d1 to d2, and then takes d1 out of log.dirs. If the
+// -future copy stayed in d2, Kafka would exit at its second start.
+func interruptMove(t *testing.T, r *release) {
+	const bulk = 1000
+	n := newRelaidNode(t, r, 1, "broker,controller", nil)
+	n.properties = append(n.properties, "replica.fetch.max.bytes=1") // the throttle then stops the copy after one batch
+	n.set("metadata.log.dir", "d1")
+	n.start()
+	n.cluster().create(t, "orders", "--partitions 2 --replication-factor 1") // one partition on each disk
+	load := fmt.Sprintf("--topic orders --num-records %d --record-size 2000 --throughput -1", bulk)
+	n.cluster().tool(t, performanceTool, load)
+	n.writeAndCount(bulk+2, "orders")
+	name := filepath.Base(glob(t, n.dir(), "d1", "orders-?")[0])
+	plan := filepath.Join(n.dir(), "plan.json")
+	writeFile(t, plan, fmt.Sprintf(`{"partitions":[{"topic":"orders","partition":%s,"replicas":[1],"log_dirs":[%q]}]}`,
+		strings.TrimPrefix(name, "orders-"), n.dirs[1]))
+	n.cluster().tool(t, partitionsTool, "--execute --replica-alter-log-dirs-throttle 1 --reassignment-json-file "+plan)
+	n.stop()
+	n.auto(0, noMessage)
+
+	n.set("log.dirs", "d2")
+	future := n.auto(1, `move only these partitions .*: `+name+`\n.* out of all log directories: (.*-future'?)\n`)
+	n.shell("mv d1/" + name + " d2")
+	if refused := n.auto(1, `move the copy out of all log directories: (.*)\n`); refused != future {
+		t.Fatalf("the fixes name %s and %s", future, refused)
+	}
+	n.shell("mv " + future + " elsewhere")
+	n.auto(0, onlyOnceMore)
+	n.start()
+	n.stop()
+	n.auto(0, noMessage)
+	n.start()
+	n.writeAndCount(bulk+4, "orders")
 }
 
 // restartForLeaders follows the warning about new directory ids.

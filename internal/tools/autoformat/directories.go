@@ -111,6 +111,12 @@ func isOfBroker(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), "-offse
 // hasLog reports whether the directory has any file of a metadata log.
 func (c content) hasLog() evidence.Fact { return has(c.log, func(fs.DirEntry) bool { return true }) }
 
+// hasPartition reports whether Kafka loads a partition from the directory.
+func (c content) hasPartition(name string) bool {
+	_, found := slices.BinarySearch(c.partitions, name)
+	return found
+}
+
 func (d directories) metadata() metaprops.Dir {
 	return d.Dirs[slices.IndexFunc(d.Dirs, func(dir metaprops.Dir) bool { return dir.Path == d.MetadataDir })]
 }

@@ -3,12 +3,12 @@ package autoformat
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/google/uuid"
 
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/metaprops"
 )
@@ -75,12 +75,20 @@ func (d directories) fixMisplaced(view metadata.BrokerView) string {
 	if len(misplaced) == 0 {
 		return ""
 	}
-	var names []string
-	for _, r := range misplaced[:min(len(misplaced), maxDeclared)] {
+	futures := d.futureCopies()
+	var names, unfinished []string
+	for _, r := range misplaced {
 		names = append(names, r.name())
+		if future, found := futures[r.name()]; found {
+			unfinished = append(unfinished, future.path())
+		}
 	}
 	fix := fmt.Sprintf("stop the service, move only these partitions from %s into a directory of log.dirs, "+
-		"and run the command again: %s", d.MetadataDir, strings.Join(names, " "))
+		"and run the command again: %s", d.MetadataDir, listToMove(names))
+	if len(unfinished) > 0 {
+		fix += "\nif you move them, first move Kafka's unfinished copies of them out of all log directories: " +
+			listToMove(unfinished)
+	}
 	copies := slices.DeleteFunc(replicasOf(view), func(r replica) bool { return !d.hasUnloaded(r) })
 	if len(copies) == len(misplaced) { // otherwise Kafka would load the leftovers too
 		fix = fmt.Sprintf("undo the change: put %s back into log.dirs, and run the command again\nor %s", d.MetadataDir, fix)
@@ -90,6 +98,11 @@ func (d directories) fixMisplaced(view metadata.BrokerView) string {
 			"move them out of all log directories, and run the command again", d.MetadataDir, fix)
 	}
 	return fix
+}
+
+// listToMove quotes one or more paths for a shell. If they are too many, the next run prints the others.
+func listToMove(paths []string) string {
+	return shell.Program(paths[0], paths[1:min(len(paths), maxDeclared)]...).String()
 }
 
 // keepingPartitions completes a fix that may change metadata.log.dir. The node would then no longer see a directory
@@ -113,9 +126,21 @@ func (n *node) warnOfLayout(view metadata.BrokerView) {
 	}
 	// The controller elects no replica in a directory that the broker lacks, and holds no election when the broker
 	// reports the new directory.
-	if moved := n.dirs.movedReplicas(view); len(moved) > 0 {
-		n.warn("replicas of broker %d have a new directory id: %s. If one of these partitions has no leader after the "+
-			"start, restart the broker once more", id, abbreviate(moved))
+	const restart = "has no leader after the start, restart the broker once more"
+	moved := n.dirs.movedReplicas(view)
+	// An outdated copy looks like a right move, unless the node still has the old directory to compare it with.
+	unchecked := slices.DeleteFunc(slices.Clone(moved), func(r replica) bool {
+		return r.Directory(id) == n.dirs.metadataID()
+	})
+	switch {
+	case len(unchecked) > 0:
+		n.warn("broker %d has used these replicas last on another disk: %s. Unless you have just moved them from there, "+
+			"the copies in log.dirs are outdated, and all replicas can lose the newer records. In that case, stop the "+
+			"service, mount the other disk, and go back to the log.dirs that had it. If you have just moved them, "+
+			"and a partition %s", id, abbreviate(unchecked), restart)
+	case len(moved) > 0:
+		n.warn("replicas of broker %d have a new directory id: %s. If one of these partitions %s",
+			id, abbreviate(moved), restart)
 	}
 }
 

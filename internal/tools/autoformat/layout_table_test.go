@@ -156,6 +156,16 @@ func (n *relaidNode) hasAllFiles() bool {
 	return n.now.has(n.logIn) && hasID && !slices.ContainsFunc(n.leftBehind(), isDropped)
 }
 
+// hasDroppedDataDisk reports whether the directory in which a broker has had a partition is no longer configured.
+func (n *relaidNode) hasDroppedDataDisk() bool {
+	var ids []uuid.UUID
+	for _, dir := range readDirectories(n.options().Config).Dirs {
+		ids = append(ids, uuid.UUID(dir.Properties.DirectoryID))
+	}
+	isDropped := func(dir string) bool { return !slices.Contains(ids, idOf(dir)) }
+	return len(n.partitionIn) > 0 && slices.ContainsFunc(n.before.logDirs, isDropped)
+}
+
 func (n *relaidNode) lacksVote() bool {
 	id := metaprops.Load(nil, n.path(n.logIn), nil).Dirs[0].Properties.DirectoryID
 	return n.votes && uuid.UUID(id) != idOf(n.before.metadataDir())
@@ -238,6 +248,8 @@ func (n *relaidNode) check() {
 			n.t.Fatalf("Kafka starts on %v, but:\n%s", n.now, text)
 		case n.kafkaStarts() && strings.Contains(text, "mount it"):
 			n.t.Fatalf("a right move gets:\n%s", text)
+		case n.kafkaStarts() && strings.Contains(text, "are outdated") != n.hasDroppedDataDisk():
+			n.t.Fatalf("only the partitions of a dropped disk may be outdated copies, but %v gets:\n%s", n.now, text)
 		case passes && n.mustNotPass(), passes && hasAllFiles && !n.kafkaStarts():
 			n.t.Fatalf("%v passes:\n%s", n.now, text)
 		case n.now.has(n.logIn) && strings.Contains(text, "recover"):

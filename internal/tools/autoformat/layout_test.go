@@ -5,13 +5,16 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/uuid"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/logdir"
+	"kstorage/metaprops"
 )
 
 // reserveD1 makes d1 a directory for metadata alone. a-0 stays there.
@@ -39,7 +42,7 @@ func TestOnlyAMisplacedReplicaIsToBeMoved(t *testing.T) {
 		{"copied in part", func(b *usedBroker) {
 			b.write("d1/a-0/0.log", "records")
 			b.write("d2/a-0/0.log", "rec")
-		}, `error.*d2/a-0 is an incomplete copy.* 3 of 7 bytes`},
+		}, `error\nlog.dirs has incomplete copies.*d2/a-0 has 3 of the 7 bytes of 0.log`},
 		{"no directory ids", func(b *usedBroker) {
 			b.register()
 			b.assign("a", uuid.Nil, 1)
@@ -77,6 +80,44 @@ func TestOnlyAMisplacedReplicaIsToBeMoved(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The broker has run with log.dirs=d2. Then log.dirs=d1 comes back, where a-0 is an outdated copy or was just moved.
+func TestCopyOfAReplicaOnAnotherDiskMayBeOutdated(t *testing.T) {
+	b := newUsedBroker(t, "broker")
+	b.register(b.ids[1])
+	b.assign("a", b.ids[1], 1, 2)
+	b.assign("b", b.ids[1], 2)
+	b.dropD2()
+	const warning = `broker 1 has used these replicas last on another disk: a-0\. Unless you have just moved them` +
+		`[^\n]* outdated, and all replicas can lose the newer records[^\n]* mount the other disk[^\n]* once more$`
+	b.expect(b.options(), `nothing\n`+warning)
+
+	b.register(b.ids[0])
+	b.assign("a", b.ids[0], 1, 2)
+	b.expect(b.options(), `nothing$`)
+}
+
+// The log has a voter's records only beside the directory id with which the voter has acknowledged them.
+func TestMovedLogOfAVoterAmongThree(t *testing.T) {
+	b := newUsedBroker(t, "broker,controller")
+	b.write("m/meta.properties", string(metaprops.Properties{
+		Version: metaprops.V1, ClusterID: testCluster, NodeID: 1, DirectoryID: metaprops.DirectoryID{0x42, 1},
+	}.Encode(time.Time{})))
+	b.saveVoters([]raft.NodeID{1, 2, 3})
+	b.expect(b.options(), `nothing$`)
+
+	// Neither fix has a command. The node may run before the paste, which would then move a log that is in use.
+	b.move(checkpoint.MetadataDir, "m", "d2")
+	b.expect(b.options(), `error\nthe metadata log is in [^\n]*\n`+
+		`if the log was moved from [^\n]*/m, which has the voter's directory id, [^\n]* move the log back\n`+
+		`if the node has fetched this log anew, set metadata.log.dir to [^\n]*/d2$`)
+	b.set("metadata.log.dir=$/d2")
+	b.expect(b.options(), `nothing\nnode 1 can neither vote nor lead[^\n]* move the log back`)
+
+	b.set("metadata.log.dir=$/m")
+	b.move(checkpoint.MetadataDir, "d2", "m")
+	b.expect(b.options(), `nothing$`)
 }
 
 func TestLeaderDecidesOnMisplacedReplicas(t *testing.T) {

@@ -1,7 +1,7 @@
 package autoformat
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,64 +12,98 @@ import (
 )
 
 // refusePartialCopies refuses a broker whose partitions were not completely moved out of the metadata directory, as
-// after a full disk. As the leader, it would truncate the other replicas.
+// after a full disk, or if they were copied while it ran. As the leader, it would truncate the other replicas.
 //
 // It compares only before the first start with the new log.dirs. Afterwards, retention may shorten the right copy.
 func (d directories) refusePartialCopies(view metadata.BrokerView) error {
 	if len(d.contents[d.MetadataDir].unloaded) == 0 || !isRegistered(view, d.metadataID()) {
 		return nil
 	}
-	var errs []error
+	futures := d.futureCopies()
+	var copies, gaps []string
 	for _, r := range replicasOf(view) {
-		if r.Directory(d.nodeID) != d.metadataID() || !d.hasUnloaded(r) {
-			continue
-		}
+		_, isMoving := futures[r.name()] // Kafka assigns the new directory shortly before it uses the copy there
+		usedLast := d.hasUnloaded(r) && (r.Directory(d.nodeID) == d.metadataID() || isMoving)
 		for _, dir := range d.Dirs {
-			if _, found := slices.BinarySearch(d.contents[dir.Path].partitions, r.name()); found {
-				errs = append(errs, compareCopy(d.MetadataDir, dir.Path, r.name()))
+			if !usedLast || !d.contents[dir.Path].hasPartition(r.name()) {
+				continue
+			}
+			original, originalErr := readSegments(d.MetadataDir, r.name())
+			copied, copiedErr := readSegments(dir.Path, r.name())
+			if err := cmp.Or(originalErr, copiedErr); err != nil {
+				return err
+			}
+			if gap := firstGap(original, copied); gap != "" {
+				path := disk.Join(dir.Path, r.name())
+				copies = append(copies, path)
+				gaps = append(gaps, path+" "+gap)
 			}
 		}
 	}
-	return errors.Join(errs...)
-}
-
-// compareCopy returns an error unless the log directory to has as much of a partition as the directory from.
-func compareCopy(from, to, partition string) error {
-	original := disk.Join(from, partition)
-	copied := disk.Join(to, partition)
-	originalBytes, err := sizeOfSegments(original)
-	if err != nil {
-		return unreadable("a partition that was copied", from, err)
-	}
-	copiedBytes, err := sizeOfSegments(copied)
-	if err != nil {
-		return unreadable("a partition that was copied", to, err)
-	}
-	if copiedBytes >= originalBytes {
+	if len(copies) == 0 {
 		return nil
 	}
 	return &problem.Problem{
-		What:  fmt.Sprintf("%s is an incomplete copy of %s, which the broker has used last", copied, original),
-		Where: fmt.Sprintf("its segments have %d of %d bytes", copiedBytes, originalBytes),
-		Fix: fmt.Sprintf("before the broker starts, move %s out of all log directories, and run the command again",
-			copied),
+		What:  fmt.Sprintf("log.dirs has incomplete copies of partitions that the broker has used last in %s", d.MetadataDir),
+		Where: problem.Abbreviate(gaps, shown),
+		Fix: "before the broker starts, move these copies out of all log directories, and run the command again: " +
+			listToMove(copies),
 	}
 }
 
-func sizeOfSegments(partition string) (sizeBytes int64, err error) {
-	entries, err := disk.OS.ReadDir(partition)
+// segmentFile is a file with records of a partition. Its name is its first offset, padded with zeros.
+type segmentFile struct {
+	name      string
+	sizeBytes int64
+}
+
+// readSegments returns the segments of a partition in a log directory, oldest first.
+func readSegments(dir, partition string) ([]segmentFile, error) {
+	const what = "a partition that was copied"
+	entries, err := disk.OS.ReadDir(disk.Join(dir, partition))
 	if err != nil {
-		return 0, err
+		return nil, unreadable(what, dir, err)
 	}
+	var segments []segmentFile
 	for _, entry := range entries {
 		if !strings.HasSuffix(entry.Name(), ".log") {
 			continue
 		}
-		info, err := disk.OS.Stat(disk.Join(partition, entry.Name()))
+		info, err := disk.OS.Stat(disk.Join(disk.Join(dir, partition), entry.Name()))
 		if err != nil {
-			return 0, err
+			return nil, unreadable(what, dir, err)
 		}
-		sizeBytes += info.Size()
+		segments = append(segments, segmentFile{entry.Name(), info.Size()})
 	}
-	return sizeBytes, nil
+	return segments, nil
 }
+
+// firstGap says what a copy lacks of the original, or returns "". Retention may have deleted the oldest segments of
+// either. But cp takes the files in any order, so the copy may lack them only if the broker has appended to it since.
+func firstGap(original, copied []segmentFile) string {
+	wasUsed := endsAfter(copied, original)
+	for _, want := range original {
+		if wasUsed && want.name < copied[0].name {
+			continue
+		}
+		i, found := slices.BinarySearchFunc(copied, want, compareNames)
+		if !found {
+			return "lacks " + want.name
+		}
+		if copied[i].sizeBytes < want.sizeBytes {
+			return fmt.Sprintf("has %d of the %d bytes of %s", copied[i].sizeBytes, want.sizeBytes, want.name)
+		}
+	}
+	return ""
+}
+
+func endsAfter(a, b []segmentFile) bool {
+	if len(a) == 0 || len(b) == 0 {
+		return len(a) > 0
+	}
+	lastOfA := a[len(a)-1]
+	lastOfB := b[len(b)-1]
+	return cmp.Or(compareNames(lastOfA, lastOfB), cmp.Compare(lastOfA.sizeBytes, lastOfB.sizeBytes)) > 0
+}
+
+func compareNames(a, b segmentFile) int { return strings.Compare(a.name, b.name) }
