@@ -1,7 +1,7 @@
 // Package pages tests the README and the pages in docs/. It runs their commands and compares the output with
 // the page.
 //
-// The word after ``` says what a block is:
+// A block may be indented, as part of a numbered step. The word after ``` says what it is:
 //
 //	sh          Commands for bash, run in the order of the page.
 //	text        The output of the sh block before it, on both streams. A line ... stands for any lines. Times, offsets
@@ -203,8 +203,8 @@ func checkPage(t *testing.T, bin, name string, steps []step) {
 			}
 		}
 		if b.start > written { // not a repeat
-			renewed.WriteString(page[written:b.start] + renew(b.text, output))
-			written = b.start + len(b.text)
+			renewed.WriteString(page[written:b.start] + b.withMargin(renew(b.text, output)))
+			written = b.end
 		}
 	}
 	renewed.WriteString(page[written:])

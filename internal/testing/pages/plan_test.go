@@ -16,22 +16,50 @@ import (
 
 // block is a fenced block of a page.
 type block struct {
-	line  int    // the number of its first line in the page, from 1
-	info  string // the words after ```
-	text  string
-	start int // the offset of text in the page
+	line       int    // the number of its first line in the page, from 1
+	info       string // the words after ```
+	text       string // without the margin
+	margin     string // the blanks before each line, if the block is part of a numbered step
+	start, end int    // the offsets of its lines in the page
 }
 
-var fence = regexp.MustCompile("(?m)^```(\\w[^\n]*)\n((?s).*?)^```$")
+var fence = regexp.MustCompile("(?m)^( *)```(\\w[^\n]*)\n((?s).*?)^ *```$")
 
 func blocks(page string) []block {
 	var out []block
 	for _, m := range fence.FindAllStringSubmatchIndex(page, -1) {
-		out = append(out, block{
-			line: strings.Count(page[:m[4]], "\n") + 1, info: page[m[2]:m[3]], text: page[m[4]:m[5]], start: m[4],
-		})
+		b := block{margin: page[m[2]:m[3]], info: page[m[4]:m[5]], start: m[6], end: m[7]}
+		b.line = strings.Count(page[:b.start], "\n") + 1
+		for line := range strings.Lines(page[b.start:b.end]) {
+			b.text += strings.TrimPrefix(line, b.margin)
+		}
+		out = append(out, b)
 	}
 	return out
+}
+
+// withMargin returns text as the page must have it in this block.
+func (b block) withMargin(text string) string {
+	var out strings.Builder
+	for line := range strings.Lines(text) {
+		if line != "\n" {
+			out.WriteString(b.margin)
+		}
+		out.WriteString(line)
+	}
+	return out.String()
+}
+
+func TestBlockInAStep(t *testing.T) {
+	const lines = "   one |\n     two\n\n   three\n"
+	page := "1. Run:\n\n   ```sh\n" + lines + "   ```\n"
+	b := blocks(page)[0]
+	if want := "one |\n  two\n\nthree\n"; b.text != want {
+		t.Errorf("the text is %q, want %q", b.text, want)
+	}
+	if page[b.start:b.end] != lines || b.withMargin(b.text) != lines {
+		t.Errorf("an update would replace %q with %q", page[b.start:b.end], b.withMargin(b.text))
+	}
 }
 
 // step is one run of a block of a page, or of the setup commands of a plan.

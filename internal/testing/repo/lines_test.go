@@ -67,7 +67,7 @@ func inMarkdown(text string) []string {
 	code := false
 	for i, line := range lines {
 		fence := strings.HasPrefix(strings.TrimSpace(line), "```")
-		if code = code != fence; code || fence || strings.HasPrefix(line, "|") {
+		if code = code != fence; code || fence || strings.HasPrefix(strings.TrimSpace(line), "|") {
 			lines[i] = ""
 		} else {
 			lines[i] = linkTarget.ReplaceAllString(line, "")
