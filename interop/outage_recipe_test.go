@@ -128,7 +128,7 @@ const (
 // recipe returns commands of the page for a log directory. It replaces only the names, and scp by a local copy.
 func (o *brokerOutage) recipe(block recipeBlock, partition int, dir, best string) *exec.Cmd {
 	_, section, _ := strings.Cut(readFile(o.t, "../docs/offline-partitions.md"), "\n## Keep every record\n")
-	commands := regexp.MustCompile(`(?m)(^ {4,}\S.*\n)+`).FindAllString(section, -1)[block]
+	commands := regexp.MustCompile(`(?m)^ {4,}cd .*\n(^ {4,}\S.*\n)+`).FindAllString(section, -1)[block]
 	bin := o.t.TempDir()
 	if err := kafkajars.WriteScripts(bin, filepath.Dir(lab.kafka.jars), lab.logConfig); err != nil {
 		o.t.Fatal(err)
