@@ -141,9 +141,9 @@ func orderOf(clients int, d time.Duration) load.Order {
 	return load.Order{Clients: clients, Millis: int(d.Milliseconds())}
 }
 
-// isLevel reports whether kstorage is better than a rival in some rounds, and worse in others. If one of them has more
+// isTie reports whether kstorage is better than a rival in some rounds, and worse in others. If one of them has more
 // samples, the median of those in a round counts.
-func (f *figure) isLevel(s system) bool {
+func (f *figure) isTie(s system) bool {
 	own, other := f.samples[f.own()], f.samples[s]
 	rounds := min(len(own), len(other))
 	inRound := func(samples []float64, i int) float64 {

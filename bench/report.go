@@ -54,8 +54,8 @@ func (f *figure) cell(s system) string {
 	switch {
 	case s == f.own() || math.IsNaN(ratio) || math.IsInf(ratio, 0):
 		return text
-	case f.isLevel(s) || twoDigits(ratio) == "1.0":
-		return text + " (level)"
+	case f.isTie(s) || twoDigits(ratio) == "1.0":
+		return text + " (tie)"
 	}
 	return text + " (" + twoDigits(ratio) + "×)"
 }
