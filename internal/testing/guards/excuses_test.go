@@ -20,14 +20,15 @@ var (
 		"A lone static voter does not listen"}
 	notInFstab = excuse{"a volume that /etc/fstab does not list", "format-auto.md",
 		"that `/etc/fstab` does not list"}
-	unseenTwin       = excuse{"a user may not see a live twin", "format-auto.md", "without DESCRIBE cannot see a live one"}
-	deletedLog       = excuse{"a deleted log before Kafka 4.4", "format-auto.md", "`__cluster_metadata-0` was deleted"}
-	untriedVoters    = excuse{"the command reaches no voter", "upgrade.md", "if the command reaches no voter"}
-	staticTwin       = excuse{"two machines with the id of a static voter", "upgrade.md", "with the id of a static voter"}
-	untriedBrokers   = excuse{"the command reaches no broker", "upgrade.md", "if the command reaches no broker"}
+	unseenTwin    = excuse{"a user may not see a live twin", "format-auto.md", "without DESCRIBE cannot see a live one"}
+	deletedLog    = excuse{"a deleted log before Kafka 4.4", "format-auto.md", "`__cluster_metadata-0` was deleted"}
+	untriedVoters = excuse{"the command reaches no voter", "monitoring.md", "if the command reaches no voter"}
+	staticTwin    = excuse{"two machines with the id of a static voter", "monitoring.md",
+		"with the id of a static voter"}
+	untriedBrokers   = excuse{"the command reaches no broker", "monitoring.md", "if the command reaches no broker"}
 	brokerOutOfReach = excuse{"another machine fetches for a broker without a route", "upgrade.md",
 		"or to which there is no route, only causes a warning"}
-	brokerTwin = excuse{"another machine fetches for a stale broker out of reach", "upgrade.md",
+	brokerTwin = excuse{"another machine fetches for a stale broker out of reach", "monitoring.md",
 		"a second machine fetches with its id"}
 	voterOutOfReach = excuse{"a deaf voter whose name the command cannot resolve", "upgrade.md",
 		"whose name does not resolve, or to which"}
