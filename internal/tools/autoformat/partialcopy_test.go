@@ -58,5 +58,6 @@ func TestAllPartialCopiesAreInOneError(t *testing.T) {
 		b.writeSegments("d2/"+topic+"-0", copied)
 	}
 	b.reserveD1()
-	b.expect(b.options(), `error\n[^\n]*/d2/a-0 has 3 of [^\n]*/d2/e-0 lacks [^\n]*\n[^\n]*: [^\n]*/d2/a-0[^\n]*/d2/e-0'?$`)
+	b.expect(b.options(), `error\n[^\n]*/d2/a-0 has 3 of [^\n]*/d2/e-0 lacks [^\n]*\n`+
+		`[^\n]*: [^\n]*/d2/a-0[^\n]*/d2/e-0'?$`)
 }
