@@ -3,26 +3,35 @@ package format
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"kstorage/checkpoint"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
 
-// movedMetadataWarnings returns the warning for a node whose metadata log is not in its metadata directory, or nil.
-// That happens when an operator puts another directory first in log.dirs. No server of any role starts on such a node.
-func (p *planner) movedMetadataWarnings() []string {
-	metadataDir := p.options.MetadataLogDir
-	own := p.dirs[slices.IndexFunc(p.dirs, func(d directory) bool { return d.Path == metadataDir })]
-	i := slices.IndexFunc(p.dirs, func(d directory) bool {
-		return d.Path != metadataDir && d.State == metaprops.Formatted && len(d.metadata) > 0
+// hasLogElsewhere reports whether a formatted data directory has files of a metadata log.
+func (p *planner) hasLogElsewhere() bool {
+	return slices.ContainsFunc(p.dirs, func(d directory) bool {
+		return d.Path != p.options.MetadataLogDir && d.State == metaprops.Formatted && len(d.metadata) > 0
 	})
-	if i < 0 || own.hasLiveLog() { // beside a log that is in use, the other one may be outdated
+}
+
+// movedMetadataWarnings returns the warning for a node with a metadata log outside its metadata directory, or nil.
+// No server starts on such a node, but Kafka's tool formats it.
+func (p *planner) movedMetadataWarnings() []string {
+	if !p.hasLogElsewhere() { // a directory without meta.properties gets its own refusal or warning
 		return nil
 	}
-	warning := fmt.Sprintf("the metadata log is in %[1]s, but the metadata directory is %[2]s: "+
-		"set metadata.log.dir to %[1]s", p.dirs[i].Path, metadataDir)
-	if p.zeroCheckpoint || len(own.metadata) > 0 {
-		warning += fmt.Sprintf(", and keep no %s in %s", checkpoint.MetadataDir, metadataDir)
+	misplaced := storedlog.MisplacedLog(p.disk, p.ensemble, p.NodeID)
+	if misplaced == nil {
+		return nil
 	}
-	return []string{warning}
+	warning := misplaced.What
+	if p.zeroCheckpoint { // the fix cannot know the log that this run creates
+		warning += fmt.Sprintf(". If you change metadata.log.dir, keep no %s in %s",
+			checkpoint.MetadataDir, p.options.MetadataLogDir)
+	}
+	// The fix comes last, because it may end with a command.
+	return []string{warning + ". Fix: " + strings.NewReplacer(":\n", ": ", "\n", "; ").Replace(misplaced.Fix)}
 }
