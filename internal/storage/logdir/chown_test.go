@@ -46,28 +46,31 @@ func chownedBy(t *testing.T, command, dir string) string {
 
 func TestFixOwnerChangesOnlyKafkaFiles(t *testing.T) {
 	const kafka = "meta.properties orders-0/partition.metadata "
-	const onlyKafka = "-R ./ ./meta.properties ./orders-0"
+	const noCommand = ""
 	for _, c := range []struct {
 		name        string
 		fsys        disk.FS
 		files, want string
 	}{
 		{"empty", disk.OS, "", "./"},
-		{"new volume", disk.OS, "lost+found/1", "./kafka/"},
-		{"foreign directory", disk.OS, "pg/base", "./kafka/"},
-		{"foreign file", disk.OS, "NOT_MOUNTED", "./"},
 		{"only Kafka", disk.OS, kafka + ".lock cleaner-offset-checkpoint", "-R ./"},
-		{"shared", disk.OS, kafka + "pg/base dump.rdb", onlyKafka},
-		{"named like a partition", disk.OS, kafka + "postgres-15/base", onlyKafka},
-		{"lost meta.properties", disk.OS, "lost+found/1 orders-0/partition.metadata", "-R ./ ./orders-0"},
-		{"unlisted", unlisted{disk.OS}, kafka + "pg/base", onlyKafka},
-		{"Kafka one level down", disk.OS, "lost+found/1 data/meta.properties", ""},
-		{"advised name is taken", disk.OS, "kafka/notes", ""},
+		{"unlisted", unlisted{disk.OS}, kafka + "pg/base", "./"},
+		{"new volume", disk.OS, "lost+found/1", noCommand},
+		{"foreign directory", disk.OS, "pg/base", noCommand},
+		{"foreign file", disk.OS, "NOT_MOUNTED", noCommand},
+		{"shared", disk.OS, kafka + "pg/base dump.rdb", noCommand},
+		{"named like a partition", disk.OS, kafka + "postgres-15/base", noCommand},
+		{"closed subdirectories", closed{disk.OS}, kafka, noCommand},
+		{"lost meta.properties", disk.OS, "lost+found/1 orders-0/partition.metadata", noCommand},
+		{"Kafka one level down", disk.OS, "data/meta.properties", noCommand},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := volumeWith(t, c.files)
 			fix := FixOwner(c.fsys, dir)
 			_, command, _ := strings.Cut(fix, "run as root: ")
+			if strings.HasSuffix(fix, "Kafka's files in it, but no other files") != (c.want == noCommand) {
+				t.Error(fix)
+			}
 			for range 2 {
 				if got := chownedBy(t, command, dir); got != c.want {
 					t.Errorf("got %q, want %q: %s", got, c.want, fix)
@@ -82,23 +85,15 @@ type closed struct{ disk.FS }
 
 func (closed) Stat(string) (fs.FileInfo, error) { return nil, fs.ErrPermission }
 
-func TestClosedSubdirectoryMayBeKafkas(t *testing.T) {
-	for files, want := range map[string]bool{"logs/meta.properties": true, "lost+found/1": false} {
-		fix := FixOwner(closed{disk.OS}, volumeWith(t, files))
-		if strings.Contains(fix, "is not the node's log directory. If it is not, put") != want {
-			t.Errorf("%s: %s", files, fix)
-		}
-	}
-}
-
 func TestChownNewFilesLeavesForeignFiles(t *testing.T) {
-	dir := volumeWith(t, "pg/base")
-	command := ChownNewFiles(disk.OS, "1234", dir)
-	if err := os.WriteFile(filepath.Join(dir, "meta.properties"), nil, 0o600); err != nil {
-		t.Fatal(err)
+	dir := volumeWith(t, "meta.properties")
+	if got := chownedBy(t, ChownNewFiles(disk.OS, "1234", dir), dir); got != "-R ./" {
+		t.Errorf("without foreign files, got %q", got)
 	}
-	if got := chownedBy(t, command.String(), dir); got != "-R ./meta.properties" {
-		t.Errorf("got %q: %v", got, command)
+	for _, fsys := range []disk.FS{disk.OS, unlisted{disk.OS}} {
+		if got := ChownNewFiles(fsys, "1234", volumeWith(t, "pg/base")); !strings.HasPrefix(got, "chown only on Kafka's") {
+			t.Errorf("with foreign files, got %q", got)
+		}
 	}
 }
 
@@ -118,7 +113,7 @@ func TestNoNewLogDirectoryInPlaceOfKafkaFiles(t *testing.T) {
 		"lost+found/1 pg/base":              "use a new subdirectory",
 		"lost+found/1 meta.properties":      "move it",
 		"lost+found/1 orders-0/0.log":       "move it",
-		"lost+found/1 data/meta.properties": "data is this node's directory",
+		"lost+found/1 data/meta.properties": "if the node's files are in a subdirectory",
 	} {
 		dirs := []string{volumeWith(t, files)}
 		got := append(Hazards(disk.OS, dirs), NewBrokerHazards(disk.OS, dirs)...)

@@ -13,7 +13,6 @@ import (
 )
 
 // kafkaNames match what Kafka and kstorage write into a log directory beside the partitions, with the temporary files.
-// path.Match and find read these patterns alike.
 var kafkaNames = []string{
 	metaprops.FileName + "*", checkpoint.BootstrapName + "*", checkpoint.MetadataDir, LockFile, CleanShutdownName,
 	"*-offset-checkpoint*", "remote-log-index-cache", MarkerName + "*", "auto-format.*",
@@ -26,30 +25,29 @@ const (
 	lostFound = "lost+found"
 )
 
-// occupants says whose files a log directory has. An unreadable one may have files of any service.
+// occupants says whose files a log directory has.
 type occupants struct {
-	mayHaveKafka   bool
-	mayHaveForeign bool
-	foreign        []fs.DirEntry // the entries that Kafka has not written
+	unreadable   bool
+	mayHaveKafka bool
+	foreign      []fs.DirEntry // the entries that are not known to be Kafka's
 }
 
 func readOccupants(fsys disk.FS, dir string) occupants {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return occupants{mayHaveKafka: true, mayHaveForeign: true}
+		return occupants{unreadable: true, mayHaveKafka: true}
 	}
 	var o occupants
 	for _, entry := range entries {
-		switch {
-		case isKafkaName(entry.Name()):
+		if isKafkaName(entry.Name()) {
 			o.mayHaveKafka = true
-		case IsPartition(fsys, dir, entry):
+			continue
+		}
+		isPartition := IsPartition(fsys, dir, entry)
+		if isPartition {
 			o.mayHaveKafka = true
-			if !isKnownToHave(fsys, disk.Join(dir, entry.Name()), partitionFile) {
-				o.mayHaveForeign = true
-			}
-		default:
-			o.mayHaveForeign = true
+		}
+		if !isPartition || !isKnownToHave(fsys, disk.Join(dir, entry.Name()), partitionFile) {
 			o.foreign = append(o.foreign, entry)
 		}
 	}
@@ -66,29 +64,6 @@ func isKafkaName(name string) bool {
 func isKnownToHave(fsys disk.FS, dir, name string) bool {
 	_, err := fsys.Stat(disk.Join(dir, name))
 	return err == nil
-}
-
-// innerLogDir returns a subdirectory of dir that may be the node's real log directory, or "".
-func (o occupants) innerLogDir(fsys disk.FS, dir string) string {
-	for _, entry := range o.foreign {
-		inner := disk.Join(dir, entry.Name())
-		if entry.Name() == advisedSubdirectory || isKnownToHave(fsys, inner, metaprops.FileName) {
-			return inner
-		}
-	}
-	return ""
-}
-
-// unlessHidden begins the advice for a new log directory with a condition, if this user cannot read a subdirectory.
-func (o occupants) unlessHidden(fsys disk.FS, dir string) string {
-	for _, entry := range o.foreign {
-		inner := disk.Join(dir, entry.Name())
-		_, err := fsys.Stat(disk.Join(inner, metaprops.FileName))
-		if errors.Is(err, fs.ErrPermission) && entry.Name() != lostFound {
-			return "check that " + inner + ", which this user cannot read, is not the node's log directory. If it is not, "
-		}
-	}
-	return ""
 }
 
 // Hazards returns a warning for each directory with which a Kafka broker does not start, although format accepts it.
@@ -126,19 +101,10 @@ func subdirectoryWarning(fsys disk.FS, dir, name string) string {
 // FixSubdirectory is for a log directory with a subdirectory that is not Kafka's. It advises no new log directory in
 // place of one that may have Kafka's files, because the node would start without them.
 func FixSubdirectory(fsys disk.FS, dir string) string {
-	o := readOccupants(fsys, dir)
-	if o.mayHaveKafka {
+	if readOccupants(fsys, dir).mayHaveKafka {
 		return "move it out of the log directories"
 	}
-	if inner := o.innerLogDir(fsys, dir); inner != "" {
-		return fixInnerLogDir(dir, inner)
-	}
 	// The run that prints this may format dir, and the node may then run on it.
-	return o.unlessHidden(fsys, dir) + "use a new subdirectory of " + dir + " as the log directory, " +
-		"but only before the node's first start"
-}
-
-func fixInnerLogDir(dir, inner string) string {
-	return fmt.Sprintf("if %s is this node's directory, put it in place of %s in the configuration; "+
-		"otherwise give the node a directory of its own", inner, dir)
+	return "if the node's files are in a subdirectory of " + dir + ", make that the log directory. " +
+		"Otherwise use a new subdirectory, but only before the node's first start"
 }

@@ -123,7 +123,11 @@ func (w *world) deleteFile(r refusal) bool {
 
 func (w *world) changeOwner(r refusal) bool {
 	n := r.node
-	isOwn := slices.Contains(printedCommands(r.text, "chown")[0], w.path(n, n.directories()[0])+"/")
+	dir := w.path(n, n.directories()[0])
+	isOwn := strings.Contains(r.text, "check that "+dir+" is this node's log directory")
+	if commands := printedCommands(r.text, "chown"); len(commands) > 0 {
+		isOwn = slices.Contains(commands[0], dir+"/")
+	}
 	if !isOwn || n.metadata().fault != ownedByRoot {
 		return false
 	}

@@ -29,7 +29,7 @@ var harmlessFixes, lastFixes []fix
 func init() { // some fixes refer to the tables
 	harmlessFixes = []fix{
 		newFix("mount", `\bmount(ed)?\b`, onNode((*world).mount)),
-		newFix("change the owner", `chown -R`, (*world).changeOwner),
+		newFix("change the owner", `chown -R|give user id`, (*world).changeOwner),
 		newFix("delete a file", `rm -f`, (*world).deleteFile),
 		newFix("permission", `permission`, onNode((*world).grantPermissions)),
 		newFix("change node.id", `node\.id`, onNode((*world).removeTwin)),
