@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/responsesize"
 )
 
 // Kafka's codes begin with UNKNOWN and ANY. These are the last ones of 4.4.
@@ -102,6 +103,7 @@ func (c *Controller) deleteACLs(next raft.Offset, q *kmsg.DeleteACLsRequest) (*D
 	resp := q.ResponseKind().(*kmsg.DeleteACLsResponse)
 	removed := map[uuid.UUID]bool{}
 	matches := 0
+	var size responsesize.Counter
 	for i := range q.Filters {
 		f := aclFilter(&q.Filters[i])
 		if refused := checkACLFilter(&f); refused.code != 0 {
@@ -118,7 +120,12 @@ func (c *Controller) deleteACLs(next raft.Offset, q *kmsg.DeleteACLsRequest) (*D
 				return nil, errorcode.Response(q, kerr.InvalidRequest.Code,
 					"Cannot remove more than 10000 acls in a single delete operation.")
 			}
-			result.MatchingACLs = append(result.MatchingACLs, matchingACL(a))
+			match := matchingACL(a)
+			size.Add(&match)
+			if size.Exceeded() {
+				return nil, responsesize.Refuse(q)
+			}
+			result.MatchingACLs = append(result.MatchingACLs, match)
 			if !removed[a.ID] {
 				removed[a.ID] = true
 				d.add(&record.RemoveAccessControlEntry{ID: a.ID})

@@ -17,6 +17,7 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/responsesize"
 )
 
 const minInSyncReplicas = "min.insync.replicas"
@@ -76,7 +77,8 @@ func (c *Controller) incrementalAlterConfigs(
 ) (*Draft, kmsg.Response) {
 	d, resp := c.draft(next), q.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
 	var records []record.Record
-	for _, r := range q.Resources {
+	var size responsesize.Counter
+	for i, r := range q.Resources {
 		if len(r.Configs) > maxItems {
 			return nil, tooManyItems(q)
 		}
@@ -90,6 +92,10 @@ func (c *Controller) incrementalAlterConfigs(
 		resp.Resources = append(resp.Resources, kmsg.IncrementalAlterConfigsResponseResource{
 			ErrorCode: p.code, ErrorMessage: p.text(), ResourceType: r.ResourceType, ResourceName: r.ResourceName,
 		})
+		size.Add(&resp.Resources[i]) // an error can quote a stored value
+		if size.Exceeded() {
+			return nil, responsesize.Refuse(q)
+		}
 	}
 	return d.withConfigs(records, q, resp, q.ValidateOnly)
 }

@@ -10,6 +10,7 @@ import (
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/responsesize"
 )
 
 // electLeaders decides about an ElectLeadersRequest (KIP-460). Unlike Kafka: it can change more than 10,000 partitions.
@@ -33,10 +34,15 @@ func (c *Controller) electLeaders(next raft.Offset, q *kmsg.ElectLeadersRequest)
 		}
 		return d, resp
 	}
+	var size responsesize.Counter
 	for _, t := range q.Topics {
 		topic := kmsg.ElectLeadersResponseTopic{Topic: t.Topic}
-		for _, id := range t.Partitions {
+		for i, id := range t.Partitions {
 			topic.Partitions = append(topic.Partitions, electionResult(id, d.electLeaderOf(t.Topic, id, kind)))
+			size.Add(&topic.Partitions[i])
+			if size.Exceeded() {
+				return nil, responsesize.Refuse(q)
+			}
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/responsesize"
 )
 
 // alterReassignments decides about an AlterPartitionReassignmentsRequest (KIP-455). A partition that gets other
@@ -20,13 +21,18 @@ func (c *Controller) alterReassignments(
 	d := c.draft(next)
 	resp := q.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
 	resp.AllowReplicationFactorChange = q.AllowReplicationFactorChange
+	var size responsesize.Counter
 	for _, t := range q.Topics {
 		topic := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: t.Topic}
-		for _, p := range t.Partitions {
+		for i, p := range t.Partitions {
 			result := d.reassign(t.Topic, p.Partition, p.Replicas, q.AllowReplicationFactorChange)
 			topic.Partitions = append(topic.Partitions, kmsg.AlterPartitionAssignmentsResponseTopicPartition{
 				Partition: p.Partition, ErrorCode: result.code, ErrorMessage: result.text(),
 			})
+			size.Add(&topic.Partitions[i])
+			if size.Exceeded() {
+				return nil, responsesize.Refuse(q)
+			}
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}

@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/kraft/placement"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/responsesize"
 )
 
 // maxNewPartitions is how many partitions a request can add, because it becomes one batch of the log.
@@ -35,6 +36,7 @@ func (c *Controller) createTopics(
 		return nil, errorcode.Response(q, kerr.PolicyViolation.Code, "Excessively large number of partitions per request.")
 	}
 	resp := q.ResponseKind().(*kmsg.CreateTopicsResponse)
+	var size responsesize.Counter
 	for i := range q.Topics {
 		created, p := c.createTopic(d, &q.Topics[i], quota)
 		if p.code != 0 {
@@ -46,6 +48,10 @@ func (c *Controller) createTopics(
 		resp.Topics = append(resp.Topics, created)
 		if d.Len() > maxItems {
 			return nil, tooManyItems(q)
+		}
+		size.Add(&resp.Topics[i])
+		if size.Exceeded() {
+			return nil, responsesize.Refuse(q)
 		}
 	}
 	if q.ValidateOnly {

@@ -12,6 +12,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/responsesize"
 	"kstorage/internal/server/acl"
 )
 
@@ -30,6 +31,7 @@ func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.Des
 	resp := q.ResponseKind().(*kmsg.DescribeConfigsResponse)
 	node := c.Image.NodeConfig(file.NodeID, file).Running()
 	described := 0
+	var size responsesize.Counter
 	for _, r := range q.Resources {
 		of := resource{int8(r.ResourceType), r.ResourceName}
 		result := kmsg.DescribeConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
@@ -58,6 +60,10 @@ func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.Des
 			if len(r.ConfigNames) == 0 || slices.Contains(r.ConfigNames, e.Name) {
 				result.Configs = append(result.Configs, describe(node, e, q.IncludeSynonyms))
 			}
+		}
+		size.Add(&result)
+		if size.Exceeded() {
+			return responsesize.Refuse(q)
 		}
 		resp.Resources = append(resp.Resources, result)
 	}

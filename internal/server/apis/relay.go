@@ -8,6 +8,7 @@ import (
 
 	"kstorage/internal/base/hostport"
 	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/responsesize"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/server/acl"
 )
@@ -89,6 +90,11 @@ func (b *Broker) findCoordinator(
 		reachable(&c.NodeID, &c.Host, &c.Port, &c.ErrorCode)
 	}
 	resp.Coordinators = append(resp.Coordinators, refused...)
+	var size responsesize.Counter
+	size.Add(resp) // each key repeats a host name
+	if size.Exceeded() {
+		return responsesize.Refuse(q)
+	}
 	return resp
 }
 
