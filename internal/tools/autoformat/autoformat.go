@@ -1,32 +1,3 @@
-// Package autoformat decides how a node is formatted when the operator does not say so: for --auto, for
-// --cluster-id-from-quorum, and for start --standalone. It has their guards against data loss. Package format writes
-// the files, and package rendezvous is the rule by which empty nodes agree.
-//
-// With --auto, a node polls the configured controllers with a Fetch that has its rendezvous.Status in a tagged field.
-// An initial voter that does not run yet binds its controller listener, and responds with the same field. A running
-// controller skips the field, and reports its leader and whether it has the cluster id of the request.
-//
-// A run has three jobs, each with a type. A formattedNode checks its own files (formatted.go). A joiningNode judges a
-// cluster that has a leader (join.go). A bootstrappingNode plans a new cluster (bootstrap.go). A host polls the
-// controllers, and calls one of the last two (host.go).
-//
-// Each guard has a function that gathers evidence, and a pure one that judges it:
-//
-//	guard                                     evidence                             file
-//	no volume is missing                      fstab and mountinfo                  mounts.go
-//	Kafka will load each replica              its directories and the metadata     layout.go
-//	a formatted broker has its replicas       its directories and its own log      lostdata.go
-//	no other cluster is alive                 the callers of the listener          listener.go, rendezvous
-//	the node id is free                       the fetches that the leader sees     inspect.go
-//	a voter's empty log harms nothing         the leader's voters and their logs   static.go
-//	the broker cannot lead a lost replica     the leader's metadata                replicas.go
-//	no topic is only in ZooKeeper             its files, settings and the leader   zookeeper.go
-//
-// The initial voters agree on the release of Kafka (release.go), and a node that was formatted for a newer one is
-// rewritten (rewrite.go). A broker that was formatted without a cluster id gets one (withoutid.go).
-//
-// Reading the metadata needs only CLUSTER_ACTION, which every node has. Learning an unknown cluster id needs ALTER, and
-// seeing the fetches needs DESCRIBE.
 package autoformat
 
 import (
@@ -122,7 +93,7 @@ type node struct {
 	voters   []string // the addresses of the initial voters
 	required string   // the only cluster that it may join, or ""
 	joinOnly string   // why a controller does not bootstrap, or ""
-	loss     *loss    // set if a formatted broker must ask the leader
+	loss     *loss    // nil unless it rejoinsAfterLoss
 	meeting  meeting
 	store    store
 	warnings []string
@@ -238,7 +209,13 @@ func (n *node) requiredCluster() string {
 	return metaprops.AsKafkaReads(*typed)
 }
 
-func (n *node) bootstraps() bool { return n.Config.IsController && n.joinOnly == "" && n.loss == nil }
+// rejoinsAfterLoss reports whether the node is a formatted broker that may have lost replicas, and so must pass the
+// checks of a join. It keeps its ids and its files, and never bootstraps.
+func (n *node) rejoinsAfterLoss() bool { return n.loss != nil }
+
+func (n *node) bootstraps() bool {
+	return n.Config.IsController && n.joinOnly == "" && !n.rejoinsAfterLoss()
+}
 
 func (n *node) whyJoinOnly(oldClusterFile string) string {
 	switch {

@@ -61,7 +61,7 @@ func (n *joiningNode) inspect(ctx context.Context, r report) (clusterView, error
 		return clusterView{}, err
 	}
 	view := newClusterView(r, log, n.Config.NodeID)
-	if n.loss != nil && !n.votesWithoutLog(view) {
+	if n.rejoinsAfterLoss() && !n.votesWithoutLog(view) {
 		return view, nil
 	}
 	if r.leaderID == n.Config.NodeID {
@@ -184,7 +184,7 @@ func (n *joiningNode) judgeJoin(view clusterView) *problem.Problem {
 		}
 	}
 	// On a formatted node, the command that accepts lost replicas skips the check of the voters too.
-	if n.loss != nil && n.votesWithoutLog(view) {
+	if n.rejoinsAfterLoss() && n.votesWithoutLog(view) {
 		if p := n.judgeOtherVoters(view); p != nil {
 			return p
 		}
@@ -201,7 +201,7 @@ func (n *joiningNode) judgeJoin(view clusterView) *problem.Problem {
 		}
 	}
 	// A user with only CLUSTER_ACTION could never join otherwise. A formatted node brings its id with it.
-	excused := view.denied || n.loss != nil
+	excused := view.denied || n.rejoinsAfterLoss()
 	if !view.idInUse.IsNo() && !excused {
 		return &problem.Problem{
 			What:  fmt.Sprintf("the old node %d to stay silent for %v", id, health.WatchTime),

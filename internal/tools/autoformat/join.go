@@ -30,10 +30,10 @@ type joiningNode struct {
 // admit formats a node that has passed the guards, for the cluster that the controller at address has reported.
 func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
 	image := view.metadata.Image
-	if view.idInUse.IsUnknown() && n.loss == nil {
+	if view.idInUse.IsUnknown() && !n.rejoinsAfterLoss() {
 		n.warn("cannot see whether another machine runs as node %d: %s", n.Config.NodeID, view.idInUse.Reason())
 	}
-	if n.loss == nil { // a formatted broker has warned of its own log
+	if !n.rejoinsAfterLoss() { // a formatted broker has warned of its own log
 		n.warnOfSkipped("the leader's metadata log", view.skipped)
 	}
 	if n.Config.IsBroker {
@@ -49,7 +49,7 @@ func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
 			return Result{}, err
 		}
 	}
-	if n.loss != nil {
+	if n.rejoinsAfterLoss() {
 		return n.addDirectories()
 	}
 	result, err := n.join(view.metadata, address)

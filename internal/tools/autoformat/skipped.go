@@ -90,7 +90,7 @@ func (c content) hasGivenUp(partition string, isDoubted bool) bool {
 
 // judgeSkipped returns an obstacle if the leader's log may hide that the broker could lead a lost replica.
 func (n *joiningNode) judgeSkipped(view clusterView) *problem.Problem {
-	isNew := n.loss == nil && view.isNewBroker
+	isNew := !n.rejoinsAfterLoss() && view.isNewBroker
 	if !view.skipped.Replicas || isNew {
 		return nil
 	}

@@ -17,7 +17,7 @@ import (
 // voter is known by its node id alone, so it gets the vote of its lost disk. A dynamic voter keeps its vote as long as
 // it keeps its meta.properties.
 func (n *joiningNode) votesWithoutLog(view clusterView) bool {
-	hasRecords := n.loss != nil && n.loss.hasRecords.IsYes()
+	hasRecords := n.rejoinsAfterLoss() && n.loss.hasRecords.IsYes()
 	if !n.Config.IsController || hasRecords {
 		return false
 	}
@@ -27,7 +27,7 @@ func (n *joiningNode) votesWithoutLog(view clusterView) bool {
 	own := uuid.UUID(n.dirs.metadata().Properties.DirectoryID)
 	isOwn := func(v raft.Voter) bool { return v.Key.DirectoryID == own }
 	mayBeVoter := view.skipped.Voters || slices.ContainsFunc(view.metadata.Header.Voters, isOwn)
-	return n.loss != nil && mayBeVoter
+	return n.rejoinsAfterLoss() && mayBeVoter
 }
 
 // voterWatch finds the voters that lack records which the leader had when the watch began.
@@ -116,7 +116,7 @@ func (n *joiningNode) judgeOtherVoters(view clusterView) *problem.Problem {
 		return nil
 	}
 	command := n.manualCommand(view.metadata).String()
-	if n.loss != nil {
+	if n.rejoinsAfterLoss() {
 		command = n.acceptCommand()
 	}
 	p.What = fmt.Sprintf("the voters %s to catch up", problem.IDs(behind))
@@ -133,7 +133,7 @@ func (n *joiningNode) judgeOtherVoters(view clusterView) *problem.Problem {
 // electFirst returns one more line for a fix if a formatted broker could lead replicas that it has lost, or else "".
 // The command that overrules the check of the voters on such a broker also overrules the check of its replicas.
 func (n *joiningNode) electFirst(image *metadata.Image) string {
-	if n.loss == nil {
+	if !n.rejoinsAfterLoss() {
 		return ""
 	}
 	endangered := n.endangeredReplicas(image)

@@ -35,7 +35,7 @@ func (w *waitReporter) report(reason *problem.Problem) {
 }
 
 func (n *node) fixNoLeader() string {
-	if n.loss != nil {
+	if n.rejoinsAfterLoss() {
 		return n.fixNoQuorum("start the other controllers")
 	}
 	return "start the other controllers; if a majority has lost its disks, see docs/disaster-recovery.md"
@@ -141,7 +141,7 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 	case s.refused:
 		p.What = "a response of the controllers"
 		fix = ""
-	case m.loss != nil:
+	case m.rejoinsAfterLoss():
 		p.What = "a leader, because this broker " + m.loss.verb()
 		fix = m.fixNoLeader()
 	case s.formatted:
@@ -219,7 +219,7 @@ func nameCallers(callers []rendezvous.Caller) string {
 
 func (m *host) timedOut(waits *problem.Problem) error {
 	state := "formatted"
-	if m.loss != nil {
+	if m.rejoinsAfterLoss() {
 		state = "ready to start"
 	}
 	return &problem.Problem{

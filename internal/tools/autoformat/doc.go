@@ -1,0 +1,165 @@
+// Package autoformat decides how a node is formatted when the operator does not say so: for --auto, for
+// --cluster-id-from-quorum, and for start --standalone. It has their guards against data loss. Package format writes
+// the files, and package rendezvous is the rule by which empty nodes agree.
+//
+// With --auto, a node polls the configured controllers with a Fetch that has its rendezvous.Status in a tagged field.
+// An initial voter that does not run yet binds its controller listener, and responds with the same field. A running
+// controller skips the field, and reports its leader and whether it has the cluster id of the request.
+//
+// Reading the metadata needs only CLUSTER_ACTION, which every node has. Learning an unknown cluster id needs ALTER, and
+// seeing the fetches needs DESCRIBE.
+//
+// A run has three jobs, each with a type. A formattedNode checks its own files (formatted.go). A joiningNode judges a
+// cluster that has a leader (join.go). A bootstrappingNode plans a new cluster (bootstrap.go). A host polls the
+// controllers, and calls one of the last two (host.go).
+//
+// # The checks of --auto
+//
+// The sections below list all checks in the order in which they run. Each row has the effect of a check, its function,
+// and what it has found. A check that refuses ends the run with an error. One that waits is repeated until it passes,
+// or until the timeout. One that warns lets the run go on. Package format adds its own checks whenever a step plans
+// the files.
+//
+// Most checks only judge what the run has gathered: the directories (directories.go), the node's own metadata log
+// (ownlog.go), and the leader's view (inspect.go). Some read more files or ask a controller themselves, such as
+// checkMounts, refusePartialCopies and checkRewrite.
+//
+// # Every node
+//
+// The run begins in node.checkAndFormat. The state of the metadata directory then decides whether the node is empty or
+// formatted.
+//
+//	refuses  checkMounts    an empty directory is on a volume that is not known to be mounted
+//	warns    checkMounts    another directory is on such a volume
+//	refuses  Refusal        the files are those of a ZooKeeper broker that was not migrated
+//	refuses  MisplacedLog   a metadata log is outside the metadata directory
+//
+// # An empty node
+//
+// These checks are in node.runEmpty. The node then meets the controllers.
+//
+//	refuses  checkImage              the Kafka of the container image is too old
+//	refuses  CheckControllerLists    a list of controllers has a mistake that hides one of them
+//	refuses  refusePartitions        a directory has partitions, but no file or option names their cluster
+//	waits    refuseNewCluster        a controller is configured for a migration from ZooKeeper, so it only joins
+//	waits    whyJoinOnly             a controller only joins: it has a cluster id or old files, is no initial voter,
+//	                                 or cannot authenticate the other initial voters
+//	warns    warnOfIgnoredMigration  the server ignores the settings for a migration
+//	refuses  checkPlan               package format would refuse the options or the directories
+//	warns    chooseRelease           the installed release, or one that the voters have agreed on, cannot be used
+//	refuses  noPeersError            the node only joins, but knows no other controller
+//
+// # A formatted node
+//
+// These checks are in formattedNode.run. A node beside a running server ends here. A node whose bootstrap was
+// interrupted meets the controllers again. Any other node goes on to the checks of its data.
+//
+//	refuses  checkLog              a Kafka controller has lost its metadata log, or cannot read it
+//	refuses  checkRewrite          the files need a rewrite for a server that is too old for the cluster
+//	warns    ignoreJar             the same, if that server is only a guess
+//	refuses  preview               package format would refuse the options or the directories
+//	refuses  checkVote             the only voter's log was moved away from its directory id
+//	warns    checkVote             in any other case, the log has this voter with another directory id
+//	warns    warnOfUnlistedVoters  the quorum has voters that the list of an initial voter lacks
+//	refuses  addBesideServer       a directory is new, and kstorage runs, or a broker that may have lost replicas
+//
+// # A formatted broker without a cluster id
+//
+// If its server cannot learn the id, such a broker takes formattedNode.runWithoutID in place of the section above. It
+// then meets the controllers.
+//
+//	refuses  CheckControllerLists  a list of controllers has a mistake that hides one of them
+//	refuses  preview               package format would refuse the node for more than the missing id
+//
+// # The data of a formatted node
+//
+// These checks are in formattedNode.checkData. Only the first is for a node without the broker role. A kstorage broker
+// skips the others unless it has a new directory.
+//
+//	warns    warnOfLostBrokerRole  the node has replicas, but process.roles lacks broker
+//	refuses  refuseUnreadable      Kafka would stop at a file of the metadata log
+//	warns    warnOfSkipped         the log has records of a newer Kafka
+//	warns    warnOfCopiedDisks     a data directory belongs to another broker
+//	refuses  refusePartialCopies   a partition was not completely copied out of the metadata directory
+//	refuses  refuseBlockedFutures  a partition is in the same directory as its -future copy
+//	waits    hasReplicas           replicas are lost or outside log.dirs, or may be, and no option has accepted that
+//
+// A broker that waits here rejoinsAfterLoss. After these checks, it meets the controllers:
+//
+//	refuses  refuseForbidden  this user may not read which partitions a directory has had
+//	refuses  askLeader        the quorum has no majority without this node
+//	refuses  askLeader        the node knows no other controller
+//	refuses  cannotAsk        the command cannot use the node's TLS or SASL settings
+//
+// Any other broker needs no network, and ends with these:
+//
+//	warns    warnOfLayout     replicas were left outside log.dirs
+//	warns    warnOfLayout     replicas were last used on a disk that is gone, so their copies may be outdated
+//	warns    warnOfLayout     replicas have a new directory id, and may need a second start
+//	warns    warnOfOtherDisk  a disk is gone that had the only replica of a partition
+//	warns    warnOfOtherDisk  any other disk is gone
+//	warns    warnOfOtherDisk  the only replica of a partition was deleted
+//	warns    accept           the broker starts because of --accept-lost-replicas
+//	warns    accept           it may then vote without its metadata log
+//
+// # A node that meets the controllers
+//
+// These checks are in runRendezvous. The node bootstraps a cluster with the other initial voters, or goes on to the
+// next section as soon as a controller reports a leader.
+//
+//	refuses  connector           the command cannot use the node's TLS or SASL settings
+//	refuses  listen              one of several initial voters cannot open its listener
+//	warns    warnOfUnheardCalls  the listener cannot hear the nodes of a running cluster
+//	refuses  checkPlan           the options do not fit the release of the other initial voters, which keep it
+//	warns    preview             a dry run does not listen for them
+//	warns    explainRelease      a new cluster is not for the installed release, or no release was found
+//	refuses  disagreement        the initial voters have different options or lists
+//	refuses  checkNotAlone       the node polls only its own address
+//	waits    waitsFor            the node's cluster has no leader, or the controllers are of several clusters
+//	waits    waitsFor            an initial voter is silent or not empty, or nodes of an old cluster call
+//	waits    waitsFor            the node has not yet listened long enough for such calls
+//	refuses  timedOut            the timeout has passed, and the node still waits
+//
+// # A node that joins a cluster with a leader
+//
+// These checks are in host.tryJoin. A voter without its log is an empty static voter, or a formatted voter that has
+// lost the records. --accept-lost-replicas skips the rows from judgeSkipped to judgeReplicas, which are for brokers.
+//
+//	waits    silentLeader      a request to the leader fails
+//	waits    judgeJoin         the cluster runs a server that is not supported
+//	waits    judgeJoin         the cluster has not committed its first records
+//	waits    judgeRollback     the cluster has never known this former ZooKeeper broker
+//	waits    judgeJoin         another node runs with this node.id
+//	waits    judgeVoterList    a voter without its log may not ask for the leader's voters
+//	waits    judgeVoterList    it has another static list than the leader
+//	waits    judgeOtherVoters  it rejoinsAfterLoss, and the other voters lack records
+//	waits    judgeSkipped      records of a newer Kafka may hide a lost replica
+//	waits    judgeJoin         the controller has not yet copied the topics from ZooKeeper
+//	waits    judgeMisplaced    the broker could lead a replica that was left outside log.dirs
+//	waits    judgeReplicas     it could lead a lost replica, and its old session has not expired
+//	waits    judgeReplicas     it could lead a lost replica, and is fenced
+//	waits    judgeJoin         a node with this node.id has not been silent for long enough
+//	waits    judgeOtherVoters  an empty node is a voter without its log, and the other voters lack records
+//
+// The node then joins:
+//
+//	warns    judgeMinInSync           the cluster overrides the broker's min.insync.replicas
+//	warns    judgeDefault             the active controller does not have the broker's defaults for new topics
+//	warns    admit                    this user may not see whether the node.id is in use
+//	warns    warnOfSkipped            the leader's log has records of a newer Kafka
+//	warns    warnOfLayout             as above, by the leader's metadata
+//	warns    warnOfOtherDisk          likewise
+//	warns    warnOfOfflinePartitions  an unclean election could choose a replica that the broker has lost
+//
+// A broker that rejoinsAfterLoss is done. Any other node gets its cluster id:
+//
+//	refuses  cannotLearnID   Kafka cannot join at the cluster's level, and the broker has no cluster id
+//	warns    leaveWithoutID  the same, if the server may be kstorage
+//	warns    joiningServer   the installed release is too old for the cluster, but may not be the server's
+//	refuses  atLevel         the server's release is too old for the cluster
+//	refuses  checkTakesID    package format cannot give the id to a broker that was formatted without it
+//	warns    join            Kafka cannot join at the cluster's level
+//	warns    adviseOnVote    a dynamic quorum has this voter with a lost disk, and the node will replace it
+//	warns    adviseOnVote    the same, but the operator must replace it
+//	warns    join            a static quorum knows this voter with another disk
+package autoformat
