@@ -430,10 +430,29 @@ func (p *planner) requireClusterID() error {
 	if p.MetadataVersion.SupportsClusterID() {
 		return nil
 	}
-	if s := p.options.Server; s != nil {
-		return refuse(ServerNeedsClusterID, "servers of Kafka %v need a cluster id", s)
+	return p.refuseWithoutID()
+}
+
+// refuseWithoutID names what needs the cluster id: the server if its release is known, and otherwise the level.
+func (p *planner) refuseWithoutID() *Refusal {
+	o := &p.options
+	var refusal *Refusal
+	switch {
+	case o.Server == nil:
+		refusal = refuse(ClusterIDRequired, "metadata.version %s needs a cluster id", p.MetadataVersion)
+	case o.NewerServer != nil: // a level that only this server knows may need none
+		refusal = refuse(ServerNeedsClusterID, "servers of Kafka %s need a cluster id at metadata.version %s",
+			o.NewerServer.Release, p.MetadataVersion)
+	default:
+		refusal = refuse(ServerNeedsClusterID, "servers of Kafka %v need a cluster id", o.Server)
 	}
-	return refuse(ClusterIDRequired, "metadata.version %s needs a cluster id", p.MetadataVersion)
+	refusal.Hint = "pass --cluster-id with the id of the cluster; for a new cluster, " + logdir.NewIDHint
+	if o.Server == nil {
+		// No level with the cluster id includes an unstable one.
+		withID := cmp.Or(p.MetadataVersion.WithClusterID(), features.LatestKafka.WithClusterID())
+		refusal.Hint += fmt.Sprintf("\nor pass --release-version %s, with which the cluster chooses an id itself", withID)
+	}
+	return refusal
 }
 
 // isDisabledAndUnknown reports whether a snapshot lists a feature of a later release than the server's, at level 0. The

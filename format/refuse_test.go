@@ -130,8 +130,8 @@ func TestRefusals(t *testing.T) {
 			steps := d.Steps()
 			_, err := newPlan(o, d)
 			refusal, ok := errors.AsType[*Refusal](err)
-			if ok && refusal.Rule == LostProperties {
-				refusal.Hint = "" // TestStoredVoter checks it
+			if ok && slices.Contains([]Rule{LostProperties, ClusterIDRequired, ServerNeedsClusterID}, refusal.Rule) {
+				refusal.Hint = "" // TestStoredVoter and TestRefusalWithoutID check it
 			}
 			if !ok || refusal.Rule != tt.rule || refusal.Hint != tt.hint ||
 				refusal.Error() == "" || strings.Contains(refusal.Error(), "\n") {

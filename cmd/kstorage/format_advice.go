@@ -1,7 +1,6 @@
 package main
 
 import (
-	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/cli"
@@ -16,8 +15,6 @@ type advice struct {
 
 	hintReplacesFix bool // a refusal with a hint is a special case, to which the fix does not apply
 }
-
-var passClusterID = "pass --cluster-id with the id of the cluster; for a new cluster, " + logdir.NewIDHint
 
 // rules has the advice for each refusal. Three later steps can replace an error of format, or its advice:
 //
@@ -57,11 +54,7 @@ var rules = map[format.Rule]advice{
 		options: []string{cli.AddScram},
 		fix:     "put the value in single quotes: 'SCRAM-SHA-256=[name=alice,password=alice-secret]'",
 	},
-	format.ClusterIDRequired: {
-		options: []string{cli.ReleaseVersion, cli.Feature},
-		fix: passClusterID + "\nor pass --release-version " + features.KIP1262.String() +
-			", with which the cluster chooses an id itself",
-	},
+	format.ClusterIDRequired: {options: []string{cli.ReleaseVersion, cli.Feature}}, // its hint is the fix
 	format.EmptyClusterID: {
 		options: []string{cli.ClusterID},
 		fix: "pass the id of the cluster, or remove the option and its variable: " +
@@ -88,12 +81,9 @@ var rules = map[format.Rule]advice{
 		options: []string{optionInitialControllers},
 		fix:     "use another id: each log directory needs its own, and " + logdir.NewIDHint,
 	},
-	format.ReplacedMeanwhile: {fix: shell.Kstorage("info").String() + " shows the current state"},
-	format.ServerNeedsClusterID: {
-		options: []string{cli.KafkaVersion},
-		fix:     passClusterID,
-	},
-	format.NoDirectory: {fix: "set log.dirs"},
+	format.ReplacedMeanwhile:    {fix: shell.Kstorage("info").String() + " shows the current state"},
+	format.ServerNeedsClusterID: {options: []string{cli.KafkaVersion}}, // its hint is the fix
+	format.NoDirectory:          {fix: "set log.dirs"},
 	format.NoControllerListener: {
 		fix: "set the port that other nodes connect to, from 1 to 65535, in listeners or advertised.listeners",
 	},
