@@ -229,7 +229,11 @@ func TestResolveCollectsErrors(t *testing.T) {
 }
 
 func TestResolveNeedsAVersion(t *testing.T) {
-	for _, c := range []Choice{{}, {Default: latestKafkaUnstable + 1}, {Release: 6}, {Default: latestKafkaUnstable}} {
+	choices := []Choice{{}, {Default: latestKafkaUnstable + 1}, {Release: 6}}
+	for v := LatestKafka + 1; v <= latestKafkaUnstable; v++ { // a release may have no unstable level
+		choices = append(choices, Choice{Default: v})
+	}
+	for _, c := range choices {
 		if r, err := Resolve(c); err == nil {
 			t.Errorf("Resolve(%+v) = %+v", c, r)
 		}

@@ -13,8 +13,8 @@ func TestSupports(t *testing.T) {
 		want   bool
 	}{
 		{"the newest level of Apache Kafka", Claims(false), Level{MetadataVersionName, int16(LatestKafka)}, true},
-		{"an unstable level", Claims(false), Level{MetadataVersionName, unstable}, false},
-		{"an unstable level, enabled", Claims(true), Level{MetadataVersionName, unstable}, true},
+		{"the next level, which is not stable", Claims(false), Level{MetadataVersionName, int16(LatestKafka) + 1}, false},
+		{"with unstable levels, the highest", Claims(true), Level{MetadataVersionName, unstable}, true},
 		{"a level of Apache Kafka to come", Claims(true), Level{MetadataVersionName, unstable + 1}, false},
 		{"our level", Claims(false), Level{MetadataVersionName, 1262}, true},
 		{"our level on Apache Kafka", []Range{metadata(33)}, Level{MetadataVersionName, 1262}, false},
