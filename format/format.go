@@ -1,29 +1,27 @@
 // Package format formats the log directories of a Kafka node, as kafka-storage format does.
 //
-// ReadOptions reads the server.properties of the node. New checks the options and the directories, and returns a plan
-// without changing anything. Plan.Apply writes the files. With L for each log directory and M for the one that has the
-// metadata log, they are
+// Most programs make three calls:
 //
-//	L/meta.properties    the ids of the node, the cluster and the directory (package metaprops)
-//	M/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint
-//	                     on controllers only: the first voters (KIP-853), feature levels, users, a proposal for the
-//	                     cluster id (KIP-1170, package checkpoint), and what Options.Restore has
+//	options, err := format.ReadOptions("server.properties")
+//	options.ClusterID = &clusterID
+//	plan, err := format.New(options) // checks everything, and changes nothing
+//	err = plan.Apply()               // writes the files
 //
-// Three rules decide these files. Each has a function in the source:
+// Between the first two, they set these fields of [Options]:
 //
-//	meta.properties has version 1 with a cluster id, and version 2 without    propertiesVersion
-//	the bootstrap metadata goes into the zero checkpoint                      writeZeroCheckpoint
-//	an old bootstrap.checkpoint is deleted                                    deleteBootstrapCheckpoint
+//	ClusterID          on each node; NewClusterID makes one for a new cluster
+//	IgnoreFormatted    if the program runs before each start of the node
+//	Server             if the node runs a Kafka release before 4.4
 //
-// Servers before Kafka 4.4 need other files. With Options.Server, they are
+// A controller of a dynamic quorum also needs one of these:
 //
-//	L/meta.properties
-//	L/bootstrap.checkpoint    on brokers too: feature levels and users
-//	M/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint
-//	                          only for Options.Standalone and Options.InitialControllers: the first voters
+//	Standalone              it starts a new cluster alone
+//	InitialControllers      it starts a new cluster with other controllers
+//	NoInitialControllers    it joins a cluster
 //
-// Kafka 4.3 starts from the first kind too, but without its feature levels and users. Options.UnknownServer prevents
-// that.
+// Show [Plan.Warnings] to the operator. If a rule forbids formatting, the error of [New] has a [*Refusal] with that
+// [Rule]. For a node that is formatted already, it has an [*AlreadyFormattedError]. An error can list several problems,
+// so look for these types with errors.As.
 //
 // # Cluster ids
 //
@@ -43,6 +41,28 @@
 //
 // A node that was started without being formatted, and has not joined a quorum, counts as unformatted. Its directories
 // keep their ids, unless Options.InitialControllers has another one.
+//
+// # Files
+//
+// With L for each log directory and M for the one that has the metadata log, Apply writes
+//
+//	L/meta.properties    the ids of the node, the cluster and the directory (package metaprops)
+//	M/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint
+//	                     on controllers only: the first voters (KIP-853), feature levels, users, a proposal for the
+//	                     cluster id (KIP-1170, package checkpoint), and what Options.Restore has
+//
+// meta.properties has version 1 with a cluster id, and version 2 without. The second file is called the zero
+// checkpoint. It has the bootstrap metadata, so Apply deletes an old bootstrap.checkpoint.
+//
+// Servers before Kafka 4.4 need other files. With Options.Server, they are
+//
+//	L/meta.properties
+//	L/bootstrap.checkpoint    on brokers too: feature levels and users
+//	M/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint
+//	                          only for Options.Standalone and Options.InitialControllers: the first voters
+//
+// Kafka 4.3 starts from the first kind too, but without its feature levels and users. Options.UnknownServer prevents
+// that.
 package format
 
 import (
@@ -56,27 +76,12 @@ import (
 	"kstorage/internal/config"
 )
 
+// Three functions apply the rules under "Files" above: propertiesVersion, writeZeroCheckpoint and
+// deleteBootstrapCheckpoint.
+
 // Options describe a node and how to format it. Comments name the setting in server.properties, or the option of
 // kafka-storage, with the same meaning.
 type Options struct {
-	// ReadOptions sets these.
-	NodeID         int32    // node.id
-	Controller     bool     // process.roles has controller
-	Broker         bool     // process.roles has broker
-	LogDirs        []string // log.dirs
-	MetadataLogDir string   // metadata.log.dir; "" for the first of LogDirs
-	StaticVoters   bool     // controller.quorum.voters is set
-	Unstable       bool     // unstable.feature.versions.enable
-	// MinInSyncReplicas is min.insync.replicas; 0 for Kafka's default, or if it comes from a config provider that only
-	// Java has. Only Restore needs it.
-	MinInSyncReplicas int
-	// ControllerListener is the address that a controller advertises for the first of controller.listener.names. If the
-	// host is empty or a wildcard, it is the name of this host.
-	ControllerListener checkpoint.Endpoint
-	Warnings           []string // about the file; New copies them to Plan.Warnings
-	OnlyStaticVoter    bool     // controller.quorum.voters has this node and no other
-	ProtocolVersion    string   // inter.broker.protocol.version: the default of Release if Server is 3.9
-
 	// ClusterID is the id of the cluster (--cluster-id), or nil if it is not known. New refuses an empty id: a program
 	// that has lost the id must not create a second cluster.
 	ClusterID *string
@@ -93,22 +98,26 @@ type Options struct {
 	Release  features.MetadataVersion // --release-version; 0 for the default
 	Features []features.Level         // --feature: levels other than those of the release
 	Scram    []ScramArgument          // --add-scram: the first users
-	Server   *features.Release        // the release of the server that will use the files; nil for 4.4 or newer
 
+	// The next five fields describe the server that will use the files. Most programs set only Server, or none.
+
+	// Server is the server's release, from features.ParseRelease; nil for Kafka 4.4 or newer, and for kstorage.
+	Server *features.Release
 	// NewerServer is set if the server is newer than all known releases. Server is then the newest known one, or nil.
 	NewerServer *NewerServer
 	// UnknownServer says that a nil Server may also stand for an older release. The server then gets the planned levels
 	// and users, or fails to start. For a metadata.version before 4.4, the files are those of older releases. For a newer
 	// one, the metadata directory of a controller gets a bootstrap.checkpoint as well. It has no effect with Restore.
 	UnknownServer bool
-	// Rewrite, with IgnoreFormatted, replaces bootstrap metadata that is too new for Server, on a node that has never
-	// run. New refuses such a node if that would not help. Without Rewrite, it only warns.
-	Rewrite bool
 	// Kafka decides what New does about files and directories with which no release of Kafka starts.
 	Kafka KafkaExpectation
 	// KafkaAssumed says that nothing names Kafka as the server, so that KafkaPossible is only the caller's default. A node
 	// that has run at features.KIP1262 then gets no warning, because its server is kstorage.
 	KafkaAssumed bool
+
+	// Rewrite, with IgnoreFormatted, replaces bootstrap metadata that is too new for Server, on a node that has never
+	// run. New refuses such a node if that would not help. Without Rewrite, it only warns.
+	Rewrite bool
 
 	// Restore is a snapshot of another cluster (--restore): a backup, or a .checkpoint file of a running node. The new
 	// cluster begins with its feature levels, topics, configurations, ACLs, users, quotas and delegation tokens. It needs
@@ -120,6 +129,24 @@ type Options struct {
 	// RestoreProgress, if set, gets lines for a terminal while New reads the snapshot. Each replaces the one before, and
 	// the last one is empty.
 	RestoreProgress func(line string)
+
+	// ReadOptions sets these from server.properties.
+	NodeID         int32    // node.id
+	Controller     bool     // process.roles has controller
+	Broker         bool     // process.roles has broker
+	LogDirs        []string // log.dirs
+	MetadataLogDir string   // metadata.log.dir; "" for the first of LogDirs
+	StaticVoters   bool     // controller.quorum.voters is set
+	Unstable       bool     // unstable.feature.versions.enable
+	// MinInSyncReplicas is min.insync.replicas; 0 for Kafka's default, or if it comes from a config provider that only
+	// Java has. Only Restore needs it.
+	MinInSyncReplicas int
+	// ControllerListener is the address that a controller advertises for the first of controller.listener.names. If the
+	// host is empty or a wildcard, it is the name of this host.
+	ControllerListener checkpoint.Endpoint
+	Warnings           []string // about the file; New copies them to Plan.Warnings
+	OnlyStaticVoter    bool     // controller.quorum.voters has this node and no other
+	ProtocolVersion    string   // inter.broker.protocol.version: the default of Release if Server is 3.9
 
 	// For errors: where NodeID and ClusterID come from. ReadOptions sets the first one.
 	NodeIDFrom, ClusterIDFrom string
