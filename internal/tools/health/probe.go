@@ -36,10 +36,15 @@ func (p Probe) Connected() bool { return p.Outcome >= NoResponse }
 type unreachable struct {
 	why     string // completes "voter N ..."
 	certain bool   // the fault is the voter's; if false, it may also be in this machine's network
+
+	mayBeStarting bool // Kafka fetches some seconds before it responds on its listeners
 }
 
 func (u *unreachable) describe(id int32) string {
 	fix := "correct its listeners and advertised.listeners"
+	if u.mayBeStarting {
+		fix = "wait if it is still starting; otherwise " + fix
+	}
 	if !u.certain {
 		fix += ", or run the command on a machine that reaches every voter"
 	}
@@ -71,9 +76,9 @@ func (v *View) unreachable(id int32) *unreachable {
 		why := fmt.Sprintf("fetches, but does not respond at %s: %s", p.Address, p.Reason)
 		rejectsValidClient := p.Outcome == Rejected && expected == Responded
 		if p.Outcome == Refused || rejectsValidClient {
-			return &unreachable{why: why, certain: true}
+			return &unreachable{why: why, certain: true, mayBeStarting: true}
 		}
-		suspected = &unreachable{why: why}
+		suspected = &unreachable{why: why, mayBeStarting: true}
 	}
 	if !compared && v.reachesAnyVoter() {
 		return &unreachable{why: "advertises no address on a listener where the other voters respond"}

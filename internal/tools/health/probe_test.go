@@ -125,3 +125,19 @@ func TestTwoDirectoriesUnderOneID(t *testing.T) {
 		}
 	}
 }
+
+// Kafka fetches some seconds before it opens its port, but it advertises the same address from its start.
+func TestAdviceForUnreachableVoter(t *testing.T) {
+	const listeners = "correct its listeners and advertised.listeners)"
+	closed := cluster{voters: ids(1, 2, 3), outcomes: map[int32]Outcome{3: Refused}}.view()
+	misnamed := cluster{voters: ids(1, 2, 3)}.view()
+	misnamed.Probes[2].Address = misnamed.Probes[0].Address
+	for want, v := range map[string]*View{
+		"(wait if it is still starting; otherwise " + listeners: closed,
+		"(" + listeners: misnamed,
+	} {
+		if got := NewStatus(v, Requirements{}).Reason; !strings.Contains(got, want) {
+			t.Errorf("want %q in %q", want, got)
+		}
+	}
+}
