@@ -179,19 +179,22 @@ func TestStaticQuorumDoesNotBlockRelease(t *testing.T) {
 }
 
 func TestOptionalRelease(t *testing.T) {
+	newest := features.NewestRelease().String()
+	withID := features.LatestKafka.WithClusterID().String()
+	later := metadataLevel(features.LatestKafka + 1) // unstable, or unknown
 	for name, test := range map[string]struct {
 		change func(*View)
 		want   string
 	}{
-		"all nodes run kstorage":     {func(*View) {}, "4.4-KIP1262"},
-		"a broker runs Kafka":        {func(v *View) { runs(v.Node(5), "4.4") }, ""},
+		"all nodes run kstorage":     {func(*View) {}, withID},
+		"a broker runs Kafka":        {func(v *View) { runs(v.Node(5), newest) }, ""},
 		"a node may be hidden":       {func(v *View) { v.HasAllRegistrations = evidence.No() }, ""},
 		"a voter has not registered": {func(v *View) { *v.Node(3) = Node{ID: 3} }, ""},
-		"the level is reached":       {func(v *View) { at(v, "4.4-KIP1262") }, ""},
-		"the level is no upgrade":    {func(v *View) { at(v, "4.5-IV0") }, ""},
+		"the level is reached":       {func(v *View) { at(v, withID) }, ""},
+		"the level is no upgrade":    {func(v *View) { at(v, newest, later) }, ""},
 	} {
 		v := upgradable()
-		at(v, "4.4")
+		at(v, newest)
 		for _, n := range v.Nodes {
 			n.Ranges = evidence.Of(features.Claims(false))
 		}
@@ -265,7 +268,11 @@ func TestLatestWarnsOfANewerRelease(t *testing.T) {
 		at(v, features.LatestKafka.String())
 		allRun(v, features.LatestKafka.Release())
 		n := v.Node(5)
-		n.Newest = evidence.Of(features.NewestRelease().DefaultVersion(true))
+		claimed := features.NewestRelease().DefaultVersion(true)
+		if !isUnstable && claimed == features.LatestKafka { // the newest release has no unstable level
+			claimed++
+		}
+		n.Newest = evidence.Of(claimed)
 		file, _ := n.File.Get()
 		file.UnstableLevels = isUnstable
 		n.File = evidence.Of(file)
