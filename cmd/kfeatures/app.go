@@ -58,7 +58,7 @@ Kafka's tool, they must stand before it.
 Example:
   kfeatures --bootstrap-server localhost:9092 describe
   kfeatures --bootstrap-controller localhost:9093 plan
-  kfeatures --bootstrap-controller localhost:9093 upgrade --latest --wait
+  kfeatures --bootstrap-controller localhost:9093 upgrade --release-version 4.4 --wait
   kfeatures --config server.properties upgrade --release-version 4.4-KIP1262`,
 			Commands: []*urfave.Command{
 				s.describeCommand(cluster),

@@ -33,8 +33,8 @@ func (s *session) upgradeCommand(cluster *cli.ClusterOptions) *urfave.Command {
 	return &urfave.Command{
 		Name:  upgrade,
 		Usage: "Raise feature levels.",
-		UsageText: "kfeatures --bootstrap-server ADDRESSES upgrade --latest\n" +
-			"kfeatures --bootstrap-server ADDRESSES upgrade --release-version RELEASE",
+		UsageText: "kfeatures --bootstrap-server ADDRESSES upgrade --release-version RELEASE\n" +
+			"kfeatures --bootstrap-server ADDRESSES upgrade --latest",
 		Flags: append(s.levelFlags(o, "raise"),
 			s.Switch(&o.latest, urfave.BoolFlag{Name: optionLatest, Category: own,
 				Usage: "Upgrade to the newest Kafka release that every registered node supports. The command plan " +
@@ -42,16 +42,20 @@ func (s *session) upgradeCommand(cluster *cli.ClusterOptions) *urfave.Command {
 			s.waitFlag(o),
 			s.TimeoutFlag(cluster),
 		),
-		Description: fmt.Sprintf(`Every node of the cluster must support the new levels. If the leader has not heard
-from each voter yet, the command waits for up to 10s, or longer with --wait or --timeout. If it fails, its output
+		Description: fmt.Sprintf(`Every node of the cluster must support the new levels. If the command fails, its output
 says which levels were raised anyway: Kafka 3.9 accepts or refuses each feature separately.
+
+In scripts and CI, use --release-version with --wait. Its exit code 0 means that the cluster has reached the
+release. It sets all levels of that release, so it also makes a static quorum dynamic.
 
 --latest raises metadata.version, and each feature that has a higher default in the new release. It does not
 change kraft.version, or features that you have disabled. It enables eligible leader replicas only if it can
-see that this lowers min.insync.replicas on no broker.
+see that this lowers min.insync.replicas on no broker. Its exit code is also 0 if there is nothing to raise, or
+if a node blocks the upgrade.
 
-With --latest, the exit code is also 0 if there is nothing to raise, or if a node blocks the upgrade. It
-waits for a voter only with --wait or --timeout.
+With --wait or --timeout, the command waits while only voters block the upgrade, unless it sees that one of
+them runs its old release. So you can run it as soon as you have restarted the last voter. Without these
+options, an upgrade to named levels waits up to 10s for a voter that the leader has not heard from yet.
 
 The upgrade to %s commits the cluster id to the metadata log, as a ClusterIdRecord. New nodes then learn
 the id, and need no format.
@@ -61,7 +65,8 @@ Kafka 4.4 or newer join.
 
 Example:
   kfeatures --bootstrap-server localhost:9092 upgrade --release-version 4.4 --dry-run
-  kfeatures --bootstrap-controller localhost:9093 upgrade --latest --wait
+  kfeatures --bootstrap-controller localhost:9093 upgrade --release-version 4.4 --wait
+  kfeatures --bootstrap-controller localhost:9093 upgrade --latest
   kfeatures --config server.properties upgrade --release-version 4.4-KIP1262`,
 			features.KIP1262),
 		Action: func(ctx *urfave.Context) error { return s.update(ctx.Context, o) },

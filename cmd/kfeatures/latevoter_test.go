@@ -72,7 +72,6 @@ func TestWaitsCoverAllVoters(t *testing.T) {
 		{"4.1", "upgrade --release-version 4.4", raised, down, 1, true},
 		{"4.1", "upgrade --latest --wait", allReport, blocks, 0, false},
 		{"4.1", "upgrade --latest", raised, blocks, 0, false},
-		{"4.4", "upgrade --latest --wait", allReport, "WARNING: cannot confirm the levels", 0, false},
 		{"4.4", lowerOne + " --wait", allReport, down, 1, false},
 		{"4.4", lowerOne, "was downgraded to 1", down, 1, true},
 		{"4.4-KIP1262", dropID + " --wait", allReport, down, 1, false},

@@ -148,10 +148,15 @@ func (s *session) awaitNodes(
 		}
 	}
 	reported, err := cluster.Features().Wait(ctx, wanted)
+	s.warnOfSkipped(reported)
+	return reported, err
+}
+
+// warnOfSkipped names the nodes that a wait has not asked.
+func (s *session) warnOfSkipped(reported client.Reported) {
 	s.WarnAll(reported.Unseen)
 	for _, n := range reported.Gone {
 		s.Warn(fmt.Sprintf("%v is down and is not a voter, so the command did not wait for it; "+
 			"if it is gone for good, run: %v", n, s.Connection().Kstorage("unregister", fmt.Sprint(n.ID))))
 	}
-	return reported, err
 }

@@ -117,12 +117,26 @@ func (s *session) reportUnchanged(
 	if !o.wait.On {
 		return s.printUpdate(document, text)
 	}
-	// An earlier run may have raised the levels, and have ended before every node reported them.
-	reported, err := s.awaitNodes(ctx, o, cluster, []features.Level{present})
+	if s.JSON { // the document has the result of the wait
+		document.Nodes = s.confirm(ctx, cluster, present).Nodes
+		return s.printUpdate(document, "")
+	}
+	if err := s.printUpdate(document, text); err != nil {
+		return err
+	}
+	if reported := s.confirm(ctx, cluster, present); reported.Nodes != nil {
+		return s.Result(nil, reportedText(cluster.NodeKind(), reported))
+	}
+	return nil
+}
+
+// confirm returns the nodes if all report the present level, and else warns. An earlier run may have raised the level,
+// and have ended before every node reported it.
+func (s *session) confirm(ctx context.Context, cluster *client.Cluster, present features.Level) client.Reported {
+	reported, err := cluster.Features().Confirm(ctx, []features.Level{present})
 	if err != nil {
 		s.Warn(strings.ReplaceAll(err.Error(), "\n", "; "))
-		return s.printUpdate(document, text)
 	}
-	document.Nodes = reported.Nodes
-	return s.printUpdate(document, text+reportedText(cluster.NodeKind(), reported))
+	s.warnOfSkipped(reported)
+	return reported
 }

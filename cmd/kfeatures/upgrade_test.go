@@ -120,10 +120,13 @@ func TestUpgradeWithoutSupportOfAVoter(t *testing.T) {
 	tests := []struct {
 		blocker, options string
 		wait             time.Duration
+		namesVoter       bool
 	}{
-		{"Broker 5", "", 10 * time.Second},
-		{"Broker 5", " --wait", time.Minute},
-		{"Controller 2", " --wait", 0},
+		{"Broker 5", "", 10 * time.Second, false},
+		{"Broker 5", " --wait", time.Minute, false},
+		// A broker does not show which release a controller runs, so voter 2 may be about to register again.
+		{"Controller 2", "", 10 * time.Second, true},
+		{"Controller 2", " --wait", time.Minute, true},
 	}
 	for _, tt := range tests {
 		synctest.Test(t, func(t *testing.T) {
@@ -133,7 +136,7 @@ func TestUpgradeWithoutSupportOfAVoter(t *testing.T) {
 				"--bootstrap-server "+broker.Address()+" upgrade --feature kraft.version=1"+tt.options)
 			got.require(t, 1, "not all of the voters support it\n")
 			namesVoter := strings.Contains(got.stderr, "voter 2 has registered with Kafka 4.0")
-			if (got.took-tt.wait).Abs() > time.Second || namesVoter != (tt.wait == 0) {
+			if (got.took-tt.wait).Abs() > time.Second || namesVoter != tt.namesVoter {
 				t.Errorf("%+v: %+v", tt, got)
 			}
 			for _, q := range broker.Requests(kmsg.UpdateFeatures) {

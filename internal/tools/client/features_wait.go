@@ -7,7 +7,10 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"kstorage/features"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
 )
 
@@ -18,6 +21,13 @@ type Reported struct {
 	Unseen []string // warnings about voters that may be missing from Nodes
 }
 
+// behindError names the nodes that a wait for levels still expects.
+type behindError struct{ error }
+
+func (e behindError) Error() string { return reasons(e.error) }
+
+func (e behindError) Unwrap() error { return e.error }
+
 // Wait waits until every unfenced broker reports these levels. With Options.Controllers, it waits instead for all
 // voters, and for the other controllers that are up.
 func (f Features) Wait(ctx context.Context, levels []features.Level) (Reported, error) {
@@ -27,61 +37,102 @@ func (f Features) Wait(ctx context.Context, levels []features.Level) (Reported, 
 	if err == nil {
 		return w.Reported, nil
 	}
-	if w.onlyBehind {
-		setFix(err, "start the nodes that do not report the levels, or check their logs; to wait longer, pass --timeout")
+	if errors.As(err, new(behindError)) {
+		setFix(err, "start the nodes that do not report the levels, or check their logs; "+fixWaitLonger)
 	}
 	return Reported{}, err
 }
 
+// Confirm is Wait for levels that the cluster had before the command. A node that runs has those by now, so Confirm
+// gives up after voterReportTime.
+func (f Features) Confirm(ctx context.Context, levels []features.Level) (Reported, error) {
+	return f.cluster.limitedTo(voterReportTime).Features().Wait(ctx, levels)
+}
+
 // levelWait is one run of Wait.
 type levelWait struct {
-	Reported   // by the last attempt
-	cluster    *Cluster
-	levels     []features.Level
-	listing    *listingCheck
-	onlyBehind bool // the last attempt has failed only for nodes that do not report the levels
+	Reported // by the last attempt
+	cluster  *Cluster
+	levels   []features.Level
+	listing  *listingCheck
 }
 
 func (w *levelWait) attempt(ctx context.Context) error {
 	c := w.cluster
 	n, err := c.discovery.find(ctx)
 	if err != nil {
-		return w.noteFailure(ctx, err)
+		return err
 	}
 	if len(n.members()) == 0 {
 		return pendingf("%v knows no nodes", n)
 	}
-	if c.options.Controllers && !w.onlyBehind {
-		w.Gone = c.Quorum().goneControllers(ctx, n.members())
-	}
-	w.Nodes = slices.DeleteFunc(n.members(), func(m Node) bool {
-		return slices.ContainsFunc(w.Gone, func(g Node) bool { return g.ID == m.ID })
-	})
-	if err := c.Features().checkNodes(ctx, w.Nodes, w.levels); err != nil {
-		w.onlyBehind = true
-		return pendingError{err}
-	}
+	w.Reported = Reported{Nodes: n.members()}
 	if !c.options.Controllers {
-		return nil
+		return w.check(ctx, w.Nodes)
 	}
-	w.Unseen, err = w.listing.check(ctx, n)
-	if err != nil {
-		return w.noteFailure(ctx, err)
-	}
-	goneIsOld := w.onlyBehind && len(w.Gone) > 0
-	w.onlyBehind = false
-	if goneIsOld {
-		return pendingf("a controller that was down may have started meanwhile")
+	if err := w.checkControllers(ctx); err != nil {
+		return err
 	}
 	return c.Features().checkMembers(ctx, n)
 }
 
-// noteFailure updates onlyBehind, unless the timeout has cut the attempt short. It returns err.
-func (w *levelWait) noteFailure(ctx context.Context, err error) error {
-	if !expired(ctx) {
-		w.onlyBehind = errors.As(err, new(unlistedError))
+// check returns a behindError unless these nodes report the levels.
+func (w *levelWait) check(ctx context.Context, nodes []Node) error {
+	if err := w.cluster.Features().checkNodes(ctx, nodes, w.levels); err != nil {
+		return pendingError{behindError{err}}
 	}
-	return err
+	return nil
+}
+
+// checkControllers checks the voters, and then the observers that are up. In this order, an error names an observer
+// only if no voter is at fault, and the observer has just been seen to fetch.
+func (w *levelWait) checkControllers(ctx context.Context) error {
+	q, err := w.cluster.Quorum().askCommitted(ctx)
+	switch {
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		w.Unseen = []string{"cannot check that each voter is listed as a controller: " +
+			"give the user of this client the DESCRIBE permission on the cluster"}
+		return w.check(ctx, w.Nodes)
+	case errors.Is(err, wire.ErrUnsupported): // a server without DescribeQuorum has no voters
+		return w.check(ctx, w.Nodes)
+	case err != nil:
+		return err
+	}
+	voters, observers := splitNodes(w.Nodes, func(n Node) bool {
+		_, votes := q.Voter(n.ID)
+		return votes
+	})
+	if err := w.check(ctx, voters); err != nil {
+		return err
+	}
+	w.Unseen, err = w.listing.check(q, voters)
+	if err != nil {
+		return err
+	}
+	watch := health.NewWatch(q)
+	isDown := func(n Node) bool { return !watch.IsUp(n.ID) }
+	allAreUp := func() bool { return !slices.ContainsFunc(observers, isDown) }
+	if err := w.cluster.Quorum().watch(ctx, watch, allAreUp); err != nil {
+		return err
+	}
+	gone, up := splitNodes(observers, isDown)
+	w.Gone = gone
+	w.Nodes = slices.DeleteFunc(w.Nodes, func(n Node) bool {
+		return slices.ContainsFunc(gone, func(g Node) bool { return g.ID == n.ID })
+	})
+	return w.check(ctx, up)
+}
+
+// splitNodes returns the nodes that match, and the others.
+func splitNodes(nodes []Node, matches func(Node) bool) (matching, others []Node) {
+	for _, n := range nodes {
+		if matches(n) {
+			matching = append(matching, n)
+		} else {
+			others = append(others, n)
+		}
+	}
+	return matching, others
 }
 
 // checkMembers returns an error if the cluster now lists a node that n did not. n may have been behind, and have lacked
@@ -122,25 +173,4 @@ func (f Features) checkNode(ctx context.Context, n Node, levels []features.Level
 		}
 	}
 	return nil
-}
-
-// goneControllers returns the registered controllers that are down and not voters. Without a leader, it returns none.
-func (q Quorum) goneControllers(ctx context.Context, controllers []Node) []Node {
-	ctx, cancel := context.WithTimeout(ctx, q.cluster.Remaining()/2)
-	defer cancel()
-	first, err := q.askCommitted(ctx)
-	if err != nil {
-		return nil
-	}
-	w := health.NewWatch(first)
-	gone := func() []Node {
-		return slices.DeleteFunc(slices.Clone(controllers), func(n Node) bool {
-			_, votes := w.Last.Voter(n.ID)
-			return votes || w.IsUp(n.ID)
-		})
-	}
-	if err := q.watch(ctx, w, func() bool { return len(gone()) == 0 }); err != nil {
-		return nil
-	}
-	return gone()
 }

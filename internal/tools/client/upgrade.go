@@ -64,8 +64,21 @@ type Raise struct {
 // PlanLatest.
 func (r Raise) Run(ctx context.Context, c *Cluster, v *health.View) Outcome {
 	send := func() Outcome { return r.send(ctx, c.Features(), v) }
-	wait := voterWait{cluster: c, levels: r.Levels, kind: Upgrade, wait: r.Wait, send: send, view: v}
+	wait := voterWait{cluster: c, levels: r.Levels, kind: Upgrade, wait: r.Wait, send: send, release: r.newRelease(v)}
 	return wait.run(ctx)
+}
+
+// newRelease returns the metadata.version of the oldest release that can carry out the upgrade. It returns 0 if the
+// cluster has that level already, because every node then runs such a release.
+func (r Raise) newRelease(v *health.View) features.MetadataVersion {
+	needed := versionIn(r.Levels)
+	if slices.ContainsFunc(r.Levels, v.MakesDynamic) {
+		needed = max(needed, features.FirstWith(features.UpgradesQuorum))
+	}
+	if !v.Raises(features.Level{Name: features.MetadataVersionName, Level: int16(needed)}) {
+		return 0
+	}
+	return needed
 }
 
 // send judges kraft.version by the voter set, and does not send it to a leader that would accept it without effect.
@@ -173,6 +186,7 @@ func (f Features) Validate(ctx context.Context, v *health.View, targets ...*heal
 		t.Accepted = refusal == nil
 		if !t.Accepted {
 			t.Refusal = refusal.Error()
+			t.LacksRegistration = awaitsRegistration(refusal)
 		} else if v.Supports(t) {
 			break
 		}
@@ -210,6 +224,9 @@ func addBlocker(v *health.View, b blocker) {
 		// The leader decides by this range, whatever the node itself reports.
 		n.Newest = evidence.Of(b.newest)
 		n.Ranges = evidence.Missing[[]features.Range]("the leader names only that of metadata.version")
+	}
+	if !b.broker && b.id == v.Watch.Last.LeaderID { // the leader checks its own process, and not its registration
+		n.Running = evidence.Of(b.newest)
 	}
 	switch {
 	case !b.broker:

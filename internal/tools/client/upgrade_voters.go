@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"kstorage/features"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/health"
@@ -16,7 +14,21 @@ import (
 // voterReportTime is how long a voter that fetches may take to register, and to report its versions to the leader.
 const voterReportTime = 10 * time.Second
 
-// voterWait repeats an update that the leader refuses until it has heard from each voter. A voter registers after its
+// limitedTo returns a client that shares the connections of c, and whose timeout is at most limit from now.
+func (c *Cluster) limitedTo(limit time.Duration) *Cluster {
+	limited := *c
+	if c.Remaining() > limit {
+		limited.deadline = time.Now().Add(limit)
+		limited.options.Settings.Timeout = limit
+	}
+	return &limited
+}
+
+// waitsForVoters reports whether the user has asked for a wait, which then also covers a voter that is down. wait says
+// that the user has passed --wait.
+func (c *Cluster) waitsForVoters(wait bool) bool { return wait || c.options.FullTimeout }
+
+// voterWait repeats an update that the leader refuses until it has heard from each voter. A voter registers after each
 // start, and reports its support of kraft.version to each new leader, which takes Kafka some seconds.
 //
 // Unlike Kafka, whose tool fails. The wait only follows a refusal, so it never delays or stops another update.
@@ -26,26 +38,27 @@ type voterWait struct {
 	kind    UpgradeType
 	wait    bool           // the user has passed --wait
 	send    func() Outcome // sends the update that the user has asked for
-	view    *health.View   // from before an upgrade; nil for a downgrade
 
-	outcome     Outcome       // so far
-	watch       *health.Watch // nil until the leader has described the quorum
-	sawReleases bool          // the client has looked for old voters
+	// release is the metadata.version of the release that the nodes need for the levels. It is 0 if no older release
+	// can run in this cluster, and once a view has shown no node with an older one.
+	release   features.MetadataVersion
+	outcome   Outcome       // so far
+	oldVoters error         // of the last view
+	watch     *health.Watch // nil until the leader has described the quorum
 }
 
-// usesFullTimeout reports whether the user has asked for a wait, which then also covers a voter that is down.
-func (w *voterWait) usesFullTimeout() bool { return w.wait || w.cluster.options.FullTimeout }
+func (w *voterWait) usesFullTimeout() bool { return w.cluster.waitsForVoters(w.wait) }
 
 // run sends the update, and returns the last outcome. Only validations are repeated, so the end of the wait leaves no
 // change in doubt.
 func (w *voterWait) run(ctx context.Context) Outcome {
 	w.outcome = w.send()
-	if !slices.ContainsFunc(w.outcome.Refused, awaitsVoter) {
+	if !slices.ContainsFunc(w.outcome.Refused, w.awaits) {
 		return w.outcome
 	}
-	limited := *w.cluster // shares the connections
-	if !w.usesFullTimeout() && limited.Remaining() > voterReportTime {
-		limited.deadline = time.Now().Add(voterReportTime)
+	limited := w.cluster
+	if !w.usesFullTimeout() {
+		limited = limited.limitedTo(voterReportTime)
 	}
 	// The error of retry adds nothing to the outcome.
 	limited.retry(ctx, updateTask, func(limitedCtx context.Context) error {
@@ -54,18 +67,30 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 			w.noteFailure(err)
 			return nil
 		}
-		if slices.ContainsFunc(refused, awaitsVoter) {
+		if slices.ContainsFunc(refused, w.awaits) {
 			w.renewRefusals(refused)
 		} else {
 			w.outcome = w.send()
 		}
-		i := slices.IndexFunc(w.outcome.Refused, awaitsVoter)
-		if i < 0 || !w.mayPass(limitedCtx, &limited) {
+		i := slices.IndexFunc(w.outcome.Refused, w.awaits)
+		if i < 0 || !w.mayPass(limitedCtx, limited) {
 			return nil
 		}
 		return pendingError{w.outcome.Refused[i]}
 	})
 	return w.outcome
+}
+
+// awaits reports whether a refusal may end when the leader has heard from each voter. A voter that restarts with a new
+// release has its old registration until then.
+func (w *voterWait) awaits(refusal error) bool {
+	mayBeOutdated := w.usesFullTimeout() && w.release != 0 && lacksLevel(refusal)
+	return mayBeOutdated || awaitsVoter(refusal)
+}
+
+// lacksLevel reports whether the leader refuses a level because a node does not support it.
+func lacksLevel(err error) bool {
+	return refusalSays(err, "only supports versions") || refusalSays(err, "does not support this feature")
 }
 
 // noteFailure keeps the error of a validation, unless the end of the wait has caused it.
@@ -79,7 +104,9 @@ func (w *voterWait) noteFailure(err error) {
 // without a reason.
 func (w *voterWait) renewRefusals(refused []error) {
 	for i, refusal := range refused {
-		if refusal != nil && awaitsVoter(w.outcome.Refused[i]) {
+		earlier := w.outcome.Refused[i]
+		namedNode := awaitsVoter(earlier) || lacksLevel(earlier)
+		if refusal != nil && namedNode {
 			w.outcome.Refused[i] = refusal
 		}
 	}
@@ -88,12 +115,9 @@ func (w *voterWait) renewRefusals(refused []error) {
 // mayPass reports whether the wait goes on. It names the voters at fault in the outcome, because Kafka has one text for
 // new, old and stopped voters. What the client cannot see does not end the wait.
 func (w *voterWait) mayPass(ctx context.Context, c *Cluster) bool {
-	if w.kind == Upgrade && !w.sawReleases && slices.ContainsFunc(w.outcome.Refused, awaitsSupport) {
-		w.sawReleases = true
-		if old := w.oldVoters(ctx, c); old != nil {
-			w.outcome.Obstacle = old
-			return false
-		}
+	if w.isBlockedForGood(ctx, c) {
+		w.outcome.Obstacle = w.oldVoters
+		return false
 	}
 	q, err := c.Quorum().askCommitted(ctx)
 	if err != nil {
@@ -107,61 +131,33 @@ func (w *voterWait) mayPass(ctx context.Context, c *Cluster) bool {
 		w.outcome.Obstacle = stopped
 		return w.usesFullTimeout()
 	}
-	w.outcome.Obstacle = nil
+	w.outcome.Obstacle = w.oldVoters
 	return true
 }
 
-// oldVoters returns an error if the registrations show voters that cannot make the quorum dynamic.
-func (w *voterWait) oldVoters(ctx context.Context, c *Cluster) error {
-	versions := features.Versions()
-	first := versions[slices.IndexFunc(versions, features.UpgradesQuorum)]
-	needed := features.Level{Name: features.MetadataVersionName, Level: int16(first)}
-	if !w.view.Raises(needed) { // no older release can run in this cluster
-		return nil
+// isBlockedForGood reports whether a view shows a node whose release blocks the levels, however long the wait is.
+func (w *voterWait) isBlockedForGood(ctx context.Context, c *Cluster) bool {
+	if w.release == 0 || slices.ContainsFunc(w.outcome.Refused, awaitsRegistration) {
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Remaining()/2)
 	defer cancel()
-	v, _, err := UpgradeSurvey("check the releases of the voters").Run(ctx, c)
-	if err != nil {
-		return nil
+	v, leaderless, err := UpgradeSurvey("check the releases of the nodes").Run(ctx, c)
+	if leaderless || errors.Is(err, context.DeadlineExceeded) {
+		return false
+	}
+	if err != nil { // such as a missing permission
+		w.release = 0
+		return false
 	}
 	if !v.HasAllRegistrations.IsYes() {
+		needed := features.Level{Name: features.MetadataVersionName, Level: int16(w.release)}
 		c.Features().validate(ctx, v, []features.Level{needed}) // a refusal adds the first old node to the view
 	}
-	return problem.Join(v.OldVoters())
-}
-
-// awaitRegistrations waits until each voter is listed or no longer expected, and until the leader misses no
-// registration. It reports whether that has happened in time. Through a broker, only the leader's refusal shows a
-// missing registration, so the client validates the present metadata.version.
-func awaitRegistrations(ctx context.Context, c *Cluster, v *health.View) bool {
-	present := []features.Level{v.Level(features.MetadataVersionName)}
-	listing := newListingCheck(c)
-	err := c.retry(ctx, updateTask, func(ctx context.Context) error {
-		n, err := c.discovery.responsible(ctx)
-		if err != nil {
-			return err
-		}
-		if c.options.Controllers {
-			if _, err := listing.check(ctx, n); err != nil { // the next plan names a voter that has not registered
-				return err
-			}
-		}
-		return c.Features().checkRegistered(ctx, n, present)
-	})
-	return err == nil
-}
-
-// checkRegistered returns an error if the cluster would refuse the levels because a voter has not registered.
-func (f Features) checkRegistered(ctx context.Context, n Node, levels []features.Level) error {
-	q := updateRequest(levels, Upgrade, true, f.cluster.options.Settings.RequestTimeout)
-	response, err := ask[*kmsg.UpdateFeaturesResponse](ctx, f.cluster, n, q)
-	if err != nil {
-		return err
+	w.oldVoters = problem.Join(v.OldVoters(w.levels))
+	holdup := v.Holdup(w.levels)
+	if !holdup.Lasts && holdup.Voters == nil && !expired(ctx) {
+		w.release = 0
 	}
-	refused, err := f.refusals(n, levels, response)
-	if i := slices.IndexFunc(refused, awaitsRegistration); i >= 0 {
-		return pendingError{refused[i]}
-	}
-	return err
+	return holdup.Lasts
 }

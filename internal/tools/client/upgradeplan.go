@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 
 	"kstorage/internal/tools/health"
 )
@@ -9,38 +10,52 @@ import (
 // PlanLatest returns the plan that upgrade --latest carries out, and the view that it rests on. Unlike PreviewUpgrade,
 // it fails if the addresses belong to several clusters, or if the cluster does not validate the levels.
 //
-// With wait or a timeout, it makes a blocked plan again once all voters have registered. A blocked plan is no failure,
-// so the first one stands if that wait fails.
+// With wait or a timeout, it makes new plans while it awaits voters: see health.Holdup. A blocked plan is no failure,
+// so the last one stands if that wait fails.
 func PlanLatest(ctx context.Context, c *Cluster, wait bool) (*health.Plan, *health.View, error) {
-	plan, v, err := planLatest(ctx, c)
+	survey := UpgradeSurvey("find the newest release")
+	v, _, err := survey.Run(ctx, c)
 	if err != nil {
 		return nil, nil, err
 	}
-	isBlocked := plan.Levels == nil && len(plan.Blockers) > 0
-	mayWait := wait || c.options.FullTimeout
-	if !isBlocked || !mayWait || !awaitRegistrations(ctx, c, v) {
-		return plan, v, nil
+	plan, err := planLatest(ctx, c, v)
+	if err != nil || !c.waitsForVoters(wait) || awaited(c, plan) == "" {
+		return plan, v, err
 	}
-	if newPlan, newView, err := planLatest(ctx, c); err == nil {
-		return newPlan, newView, nil
+	survey.Pending = func(newView *health.View) string {
+		newPlan, newErr := planLatest(ctx, c, newView)
+		if errors.Is(newErr, context.DeadlineExceeded) {
+			return ""
+		}
+		plan, v, err = newPlan, newView, newErr
+		if err != nil {
+			return ""
+		}
+		return awaited(c, plan)
 	}
-	return plan, v, nil
+	survey.Run(ctx, c)
+	return plan, v, err
 }
 
-func planLatest(ctx context.Context, c *Cluster) (*health.Plan, *health.View, error) {
-	v, _, err := UpgradeSurvey("find the newest release").Run(ctx, c)
-	if err != nil {
-		return nil, nil, err
+// awaited returns what a plan waits for, or "". A plan that can raise the levels to an older release keeps half of the
+// timeout for that.
+func awaited(c *Cluster, plan *health.Plan) string {
+	if plan.Levels != nil && c.Remaining() < c.options.Settings.Timeout/2 {
+		return ""
 	}
+	return plan.Awaited
+}
+
+func planLatest(ctx context.Context, c *Cluster, v *health.View) (*health.Plan, error) {
 	if split := v.Split(); split != nil {
-		return nil, nil, split
+		return nil, split
 	}
 	targets := health.LatestTargets(v)
 	if err := c.Features().Validate(ctx, v, targets...); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	planner := health.Planner{View: v}
-	return planner.Latest(targets), v, nil
+	return planner.Latest(targets), nil
 }
 
 // PreviewUpgrade returns the plan that kfeatures plan prints, and the view that it rests on. If release is nil, it

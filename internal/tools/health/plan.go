@@ -19,6 +19,8 @@ type Target struct {
 	Accepted bool
 	Refusal  string // why the leader has refused the request, or ""
 	Failure  string // why the request got neither a yes nor a no, or ""
+	// LacksRegistration says that the leader has refused the request because a voter has not registered.
+	LacksRegistration bool
 }
 
 // ReleaseTarget returns what upgrade --release-version asks for.
@@ -80,6 +82,7 @@ type Plan struct {
 
 	Levels   []features.Level `json:"-"` // to request; nil: there is nothing to raise, or it is blocked
 	Warnings []string         `json:"-"`
+	Awaited  string           `json:"-"` // with --latest, why a wait may lead to a newer release, or ""
 }
 
 // PlanNode is a node with the newest release that it supports.
@@ -175,6 +178,7 @@ func (p Planner) Latest(targets []*Target) *Plan {
 		}
 	}
 	p.explainNewer(plan, newer)
+	plan.Awaited = p.awaited(newer)
 	plan.Warnings = append(plan.Warnings, p.newerNodeWarnings()...)
 	withID := cmp.Or(target.Version, p.metadataVersion()).WithClusterID()
 	if len(plan.Blockers) == 0 && p.canCommitClusterID(withID) {
