@@ -10,7 +10,11 @@
 # each wait (default: 30m). It passes two options only to kstorage status --can-stop: --min-insync-replicas N, and
 # --allow-downtime, which a quorum of one or two voters needs.
 #
-# The script ends at the first failure, and can be run again.
+# The script ends at the first failure, and can be run again. Its last step, upgrade --latest, only warns if a node
+# blocks the new release. So in CI, follow it with a line whose exit code 0 means that the release is reached. That line
+# sets all levels of the release, which also makes a static quorum dynamic: see docs/upgrade.md.
+#
+#   kfeatures --bootstrap-controller kafka1:9093,kafka2:9093,kafka3:9093 upgrade --release-version 4.4 --wait
 set -eu
 
 if [ $# -lt 3 ]; then
