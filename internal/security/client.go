@@ -5,13 +5,13 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/security/certpath"
 )
 
 // Client is the TLS and SASL configuration of outgoing connections. nil is PLAINTEXT. It is safe for concurrent use.
@@ -35,9 +35,13 @@ func ReadClient(protocol, mechanismKey string, get Lookup) (*Client, error) {
 }
 
 // ReadCommandClient is ReadClient for a command, which can also use GSSAPI and OAUTHBEARER. All connections of the
-// result share their tickets or tokens.
+// result share their tickets or tokens. A command ends soon, so its warnings include those of Stores.Outdated.
 func ReadCommandClient(protocol, mechanismKey string, get Lookup) (*Client, error) {
-	return readClient(protocol, get, func(c *Client) error { return c.readAny(mechanismKey, get) })
+	c, err := readClient(protocol, get, func(c *Client) error { return c.readAny(mechanismKey, get) })
+	if c != nil {
+		c.warnings.addAll(c.Stores().Outdated(time.Now()))
+	}
+	return c, err
 }
 
 func readClient(protocol string, get Lookup, readSASL func(*Client) error) (*Client, error) {
@@ -73,6 +77,7 @@ func (c *Client) readTLS(get Lookup) error {
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
 	}
+	c.warnings.addAll(c.tls.checkKeys(c.tls.newest.roots, certpath.Any)) // the server may ask for no certificate
 	c.tls.max = min(c.tls.max, limit)
 	if c.tls.max < c.tls.min {
 		value, where, _ := get("ssl.protocol")
@@ -111,8 +116,8 @@ func (c *Client) TLSForAlias(host string, ownName func() string) *tls.Config {
 	}
 	current := c.tls.current()
 	config := &tls.Config{
-		ServerName: host,
-		// verify checks the certificate instead, because Go's own check ignores common names.
+		ServerName: certpath.ServerName(host),
+		// verify checks the certificate instead, because Go's own check differs from Java's.
 		InsecureSkipVerify: true,
 		VerifyConnection:   func(state tls.ConnectionState) error { return c.verify(current.roots, host, ownName, state) },
 		MinVersion:         c.tls.min,
@@ -135,51 +140,22 @@ func (c *Client) Stores() *Stores {
 	return c.tls.Stores
 }
 
-// verify checks the chain and the name of the server's certificate as a Java client does. If the certificate has no DNS
-// names, as in many clusters, the common name counts.
-func (c *Client) verify(roots *x509.CertPool, host string, ownName func() string, state tls.ConnectionState) error {
-	leaf := state.PeerCertificates[0]
-	if err := verifyChain(roots, state.PeerCertificates, x509.ExtKeyUsageServerAuth); err != nil {
+// verify checks the chain and the name of the server's certificate as a Java client does.
+func (c *Client) verify(roots *certpath.Anchors, host string, ownName func() string, state tls.ConnectionState) error {
+	if _, err := roots.Verify(state.PeerCertificates, serverUse(state.CipherSuite), time.Now()); err != nil {
 		return err
 	}
-	isFor := func(host string) bool {
-		usesCommonName := len(leaf.DNSNames) == 0 && net.ParseIP(host) == nil
-		if usesCommonName {
-			return matchesCommonName(leaf.Subject.CommonName, host)
-		}
-		return leaf.VerifyHostname(host) == nil
-	}
-	if c.anyName || isFor(host) || isFor(ownName()) {
+	leaf := state.PeerCertificates[0]
+	if c.anyName || certpath.IsFor(leaf, host) || certpath.IsFor(leaf, ownName()) {
 		return nil
 	}
-	return leaf.VerifyHostname(host)
+	return x509.HostnameError{Certificate: leaf, Host: host}
 }
 
-// verifyChain verifies the first certificate of chain, with the others as intermediates.
-func verifyChain(roots *x509.CertPool, chain []*x509.Certificate, usage x509.ExtKeyUsage) error {
-	options := x509.VerifyOptions{
-		Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage},
+// serverUse returns what a cipher suite asks of the server's certificate.
+func serverUse(suite uint16) certpath.Use {
+	if strings.HasPrefix(tls.CipherSuiteName(suite), "TLS_RSA_") {
+		return certpath.DecryptingServer
 	}
-	for _, other := range chain[1:] {
-		options.Intermediates.AddCert(other)
-	}
-	_, err := chain[0].Verify(options)
-	return withoutTime(err)
-}
-
-// withoutTime removes the current time from the error about an expired certificate. With it, each attempt would have a
-// new reason, and callers that log each reason once would fill the log.
-func withoutTime(err error) error {
-	expired, ok := errors.AsType[x509.CertificateInvalidError](err)
-	if !ok || expired.Reason != x509.Expired {
-		return err
-	}
-	expired.Detail = fmt.Sprintf("%s is valid from %s to %s", expired.Cert.Subject,
-		expired.Cert.NotBefore.UTC().Format(time.RFC3339), expired.Cert.NotAfter.UTC().Format(time.RFC3339))
-	return expired
-}
-
-// matchesCommonName compares like VerifyHostname does with DNS names: the first label may be a *.
-func matchesCommonName(name, host string) bool {
-	return (&x509.Certificate{DNSNames: []string{name}}).VerifyHostname(host) == nil
+	return certpath.Server
 }

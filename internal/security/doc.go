@@ -21,6 +21,8 @@
 // ssl.cipher.suites has only some of its suites, because Go would use all. Only if TLS 1.2 is impossible do they use
 // all, with a warning.
 //
+// Package certpath verifies the certificates of peers, in both directions.
+//
 // A store is reloaded when its file has changed, and applies from the next connection on. There are no session tickets,
 // so each new connection is checked against the newest trust store. Open connections stay open. An unusable new file
 // changes nothing.

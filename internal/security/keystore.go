@@ -57,7 +57,6 @@ func (s *store) keys(entries []entry, password string, w *warnings) ([]tls.Certi
 		default:
 			keys = append(keys, c)
 		}
-		s.checkSignatures(e.chain, w)
 	}
 	keys = append(keys, rsa...)
 	if len(keys) == 0 {
@@ -78,17 +77,6 @@ func hashBucket(alias string) uint32 {
 		h = 31*h + uint32(unit)
 	}
 	return (h ^ h>>16) % 16
-}
-
-// checkSignatures warns of certificates that Java verifies and Go does not. A root's signature is never verified.
-func (s *store) checkSignatures(chain [][]byte, w *warnings) {
-	weak := []x509.SignatureAlgorithm{x509.SHA1WithRSA, x509.ECDSAWithSHA1, x509.DSAWithSHA1, x509.DSAWithSHA256}
-	for _, der := range chain {
-		if c, err := x509.ParseCertificate(der); err == nil && !issued(c, c) && slices.Contains(weak, c.SignatureAlgorithm) {
-			w.add(fmt.Sprintf("the certificate %q is signed with %v, and kstorage nodes and tools cannot verify SHA-1 or DSA",
-				c.Subject, c.SignatureAlgorithm), s.where, "have it signed again with SHA-256")
-		}
-	}
 }
 
 // certificate returns the key of an entry with its chain. It tries each password in turn.

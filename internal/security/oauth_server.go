@@ -39,7 +39,10 @@ func (r *oauthReader) tokenServer(key string, get, tls Lookup) oauth.Server {
 		return server
 	}
 	*r.warnings = append(*r.warnings, c.warnings...)
+	r.warnings.addAll(c.Stores().Outdated(time.Now()))
 	server.TLS = c.TLS(address.Hostname())
+	// Package http replaces an empty server name by the host. Package tls sends none that is an address.
+	server.TLS.ServerName = cmp.Or(server.TLS.ServerName, net.IPv4zero.String())
 	return server
 }
 

@@ -2,7 +2,6 @@ package security
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/security/certpath"
 )
 
 // Stores are the key store and the trust store of a listener, or of outgoing connections. Each is reloaded when its
@@ -28,7 +28,8 @@ type Stores struct {
 
 // certificates are those of one side of a connection.
 type certificates struct {
-	roots       *x509.CertPool    // nil: the system's CAs
+	roots       *certpath.Anchors // nil: the system's CAs
+	rootsFrom   string            // for messages
 	certificate *tls.Certificate  // the first of keys; nil: none
 	keys        []tls.Certificate // the preferred one, then those for peers that do not accept it
 }
@@ -46,7 +47,7 @@ func openStores(get Lookup, of side, w *warnings) (*Stores, error) {
 	// The files are checked before they are read, so a change in between causes a reload later.
 	s.trust.changed()
 	s.keys.changed()
-	roots, trustErr := trustStore(get, w)
+	roots, rootsFrom, trustErr := trustStore(get, w)
 	// That variable is often set for all Java programs of a machine, so its store must not stop a client that did not
 	// ask for it. A listener gets no such fallback, because it would then accept the clients of every public CA.
 	isOptional := of == clientSide && ofJVM.variable == javaToolOptions
@@ -55,7 +56,7 @@ func openStores(get Lookup, of side, w *warnings) (*Stores, error) {
 		trustErr = nil
 	}
 	keys, keysErr := keyStore(get, w)
-	s.newest = certificates{roots: roots}.withKeys(keys)
+	s.newest = certificates{roots: roots, rootsFrom: rootsFrom}.withKeys(keys)
 	return s, errors.Join(trustErr, keysErr)
 }
 
@@ -123,10 +124,8 @@ func (s *Stores) Refused() string {
 		return "this node has none: set ssl.keystore.location"
 	}
 	now := s.current()
-	why := now.accept(now.certificate, x509.ExtKeyUsageClientAuth)
-	if invalid, ok := errors.AsType[x509.CertificateInvalidError](why); ok && invalid.Reason == x509.IncompatibleUsage {
-		why = errors.New("it is not a client certificate: its extended key usage lacks clientAuth")
-	} else if why == nil {
+	_, why := verifyOwn(now.roots, now.certificate, certpath.Client)
+	if why == nil {
 		issuer, _ := certificateName(now.certificate.Leaf.RawIssuer)
 		why = fmt.Errorf("their trust stores may lack its CA, %s", issuer)
 	}
@@ -151,15 +150,8 @@ func (s *Stores) checkReplacement(changed certificates) error {
 	if before == nil || after == nil {
 		return nil
 	}
-	if changed.roots != nil && changed.accept(before, x509.ExtKeyUsageServerAuth) == nil {
-		if err := changed.accept(after, x509.ExtKeyUsageServerAuth); err != nil {
-			return &problem.Problem{
-				What:  "this node's trust store does not accept the new certificate: " + err.Error(),
-				Where: s.keyStore(),
-				Fix:   "replace it with the correct certificate, or first add its CA to the trust stores of all nodes",
-				Err:   err,
-			}
-		}
+	if err := s.checkAcceptance(changed.roots, before, after); err != nil {
+		return err
 	}
 	old, _ := certificateName(before.Leaf.RawSubject)
 	name, _ := certificateName(after.Leaf.RawSubject)
@@ -186,17 +178,34 @@ func (s *Stores) checkReplacement(changed certificates) error {
 	}
 }
 
-// accept verifies a certificate for a usage, as a peer with the same trust store does.
-func (c certificates) accept(own *tls.Certificate, usage x509.ExtKeyUsage) error {
-	var chain []*x509.Certificate
-	for _, der := range own.Certificate {
-		parsed, err := x509.ParseCertificate(der)
-		if err != nil {
-			return err
-		}
-		chain = append(chain, parsed)
+// checkAcceptance refuses a new certificate that peers would refuse, if they have the same trust store and accept the
+// old one. One that is itself in the trust store has no dates for Kafka, but it has for other clients.
+func (s *Stores) checkAcceptance(roots *certpath.Anchors, before, after *tls.Certificate) error {
+	if roots == nil {
+		return nil
 	}
-	return verifyChain(c.roots, chain, usage)
+	for _, use := range []certpath.Use{certpath.Server, certpath.DecryptingServer} {
+		if _, err := verifyOwn(roots, before, use); err != nil {
+			continue
+		}
+		if _, err := verifyOwn(roots, after, use); err != nil {
+			return &problem.Problem{
+				What:  "this node's trust store does not accept the new certificate: " + err.Error(),
+				Where: s.keyStore(),
+				Fix:   "replace it with the correct certificate, or first add its CA to the trust stores of all nodes",
+				Err:   err,
+			}
+		}
+		break
+	}
+	if now := time.Now(); certpath.IsCurrent(before.Leaf, now) && !certpath.IsCurrent(after.Leaf, now) {
+		return &problem.Problem{
+			What:  "the new certificate " + outsideDates(after.Leaf, now),
+			Where: s.keyStore(),
+			Fix:   "replace it with a certificate that is valid now, and check the clock of this host",
+		}
+	}
+	return nil
 }
 
 func isTrue(get Lookup, key string) bool {
@@ -228,7 +237,7 @@ func (s *Stores) current() certificates {
 }
 
 func (s *Stores) reloadTrust() error {
-	roots, err := trustStore(s.get, new(warnings))
+	roots, rootsFrom, err := trustStore(s.get, new(warnings))
 	switch {
 	case err != nil:
 		return err
@@ -236,6 +245,7 @@ func (s *Stores) reloadTrust() error {
 		return &problem.Problem{What: "cannot read the trust store", Where: s.trust.path}
 	}
 	s.newest.roots = roots
+	s.newest.rootsFrom = rootsFrom
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/security/certpath"
 )
 
 // Server is the TLS and SASL configuration of a listener. nil is PLAINTEXT, where every client is Anonymous. It is safe
@@ -78,6 +79,10 @@ func (s *Server) readTLS(get Lookup, hasSASL bool) error {
 	if s.clientAuth != tls.NoClientCert && s.tls.newest.roots == nil {
 		errs[5] = s.withoutTrustStore(get)
 	}
+	s.warnings.addAll(s.tls.checkKeys(s.tls.newest.roots, s.tls.ownUse()))
+	if s.clientAuth == tls.RequestClientCert && !isSet(get, ListenerKey) { // the status server reads VerifiedChains
+		s.clientAuth = tls.VerifyClientCertIfGiven
+	}
 	return errors.Join(errs[:]...)
 }
 
@@ -102,9 +107,9 @@ func clientAuth(get Lookup) (tls.ClientAuthType, error) {
 	case "none":
 		return tls.NoClientCert, nil
 	case "requested":
-		return tls.VerifyClientCertIfGiven, nil
+		return tls.RequestClientCert, nil
 	case "required":
-		return tls.RequireAndVerifyClientCert, nil
+		return tls.RequireAnyClientCert, nil
 	}
 	return tls.NoClientCert, &problem.Problem{
 		What:  fmt.Sprintf("ssl.client.auth is %q, which Kafka does not know", value),
@@ -206,17 +211,31 @@ func (s *Server) TLS() *tls.Config {
 	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		current := s.tls.current()
 		return &tls.Config{
-			Certificates: current.keys,
-			ClientCAs:    current.roots,
-			ClientAuth:   s.clientAuth,
-			MinVersion:   s.tls.min,
-			MaxVersion:   s.tls.max,
-			CipherSuites: s.tls.ciphers,
+			Certificates:     current.keys,
+			ClientCAs:        current.roots.Pool(),
+			ClientAuth:       s.clientAuth,
+			VerifyConnection: func(state tls.ConnectionState) error { return verifyClient(current.roots, state) },
+			MinVersion:       s.tls.min,
+			MaxVersion:       s.tls.max,
+			CipherSuites:     s.tls.ciphers,
 			// With a ticket, a client could resume its session without a check against the newest trust store.
 			SessionTicketsDisabled:      true,
 			DynamicRecordSizingDisabled: true, // a response goes into one TLS record
 		}, nil
 	}}
+}
+
+// verifyClient checks the certificate of a client, if it has sent one, as a Java server does. Package tls only asks for
+// it, because Go's own check differs from Java's.
+func verifyClient(roots *certpath.Anchors, state tls.ConnectionState) error {
+	chain := state.PeerCertificates
+	if len(chain) == 0 {
+		return nil
+	}
+	if _, err := roots.Verify(chain, certpath.Client, time.Now()); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+	}
+	return nil
 }
 
 // Stores returns the listener's key and trust store, nil without TLS.
@@ -252,7 +271,7 @@ func (s *Server) CertificatePrincipal(state tls.ConnectionState) (Principal, err
 
 // AllowsAnonymous reports whether clients need neither a certificate nor SASL.
 func (s *Server) AllowsAnonymous() bool {
-	return s == nil || (len(s.Mechanisms()) == 0 && s.clientAuth != tls.RequireAndVerifyClientCert)
+	return s == nil || (len(s.Mechanisms()) == 0 && s.clientAuth != tls.RequireAnyClientCert)
 }
 
 // Mechanisms returns the enabled SASL mechanisms. It is empty if the listener has no SASL.

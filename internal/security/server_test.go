@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"kstorage/internal/testing/pki"
 )
 
 // Settings of the stores in testdata.
@@ -61,9 +63,11 @@ func newClient(t testing.TB, lines ...string) *Client {
 // learns that TLS 1.3 has let it in.
 func connect(t testing.TB, server, client *tls.Config) (ofClient, ofServer tls.ConnectionState, err error) {
 	t.Helper()
-	a, b := net.Pipe()
-	defer a.Close()
-	defer b.Close()
+	// In a net.Pipe, an alert would block while the other side writes too.
+	listener := pki.Must(net.Listen("tcp", "127.0.0.1:0"))
+	defer listener.Close()
+	b := pki.Must(net.Dial("tcp", listener.Addr().String()))
+	a := pki.Must(listener.Accept())
 	accepted := tls.Server(a, server)
 	done := make(chan error)
 	go func() {
@@ -284,7 +288,7 @@ func TestExpiredServer(t *testing.T) {
 	keys := filepath.Join(t.TempDir(), "keys.pem")
 	certify(t, keys, time.Time{}, "node1", "localhost")
 	s := newServer(t, "SSL", nil, serverKeys+keys)
-	c := newClient(t, "ssl.truststore.type=PEM", "ssl.truststore.location="+keys)
+	c := newClient(t, trustTestCA)
 	_, _, err := connect(t, s.TLS(), c.TLS("localhost"))
 	if err == nil || !strings.Contains(err.Error(), "CN=node1 is valid from 0001-01-01T00:00:00Z to ") ||
 		strings.Contains(err.Error(), "current time") {
@@ -312,14 +316,14 @@ func TestExpiring(t *testing.T) {
 func TestRefused(t *testing.T) {
 	keys := filepath.Join(t.TempDir(), "keys.pem")
 	certify(t, keys, time.Time{}, "node1", "localhost")
-	server := filepath.Join(t.TempDir(), "server.pem")
-	certify(t, server, time.Now().Add(time.Hour), "node1", "localhost")
+	ca := pki.Root("ca")
+	server := ca.Issue("node1", extendedUsage(x509.ExtKeyUsageServerAuth))
 	const trust = "ssl.truststore.type=PEM\nssl.truststore.location="
 	for _, tt := range []struct{ reason, lines, want string }{
 		{"none", trustTestCA, "set ssl.keystore.location"},
-		{"expired", trust + keys + "\n" + serverKeys + keys,
+		{"expired", trustTestCA + serverKeys + keys,
 			keys + " (line 4): x509: certificate has expired or is not yet valid: CN=node1 is valid from"},
-		{"only for servers", trust + server + "\n" + serverKeys + server, "extended key usage lacks clientAuth"},
+		{"only for servers", trusting(ca) + "\n" + owning(server), "extended key usage lacks clientAuth"},
 		{"another CA", trust + keys + "\n" + clientKeys, x509.UnknownAuthorityError{}.Error()},
 		{"a CA that others may lack", trustTestCA + clientKeys, "their trust stores may lack its CA, "},
 	} {

@@ -91,7 +91,7 @@ func TestTrustStore(t *testing.T) {
 		"another type": {[]string{l + "truststore.jks", k + "BCFKS"}, `ssl.truststore.type is "BCFKS"`},
 	} {
 		t.Run(reason, func(t *testing.T) {
-			pool, err := trustStore(properties(t, test.lines...), new(warnings))
+			pool, _, err := trustStore(properties(t, test.lines...), new(warnings))
 			if test.err != "" {
 				checkProblem(t, err, test.err)
 				return
@@ -104,12 +104,12 @@ func TestTrustStore(t *testing.T) {
 			c, _ := x509.ParseCertificate(block.Bytes)
 			only := x509.NewCertPool()
 			only.AddCert(c)
-			if err != nil || !pool.Equal(only) {
+			if err != nil || !pool.Pool().Equal(only) {
 				t.Errorf("error %v", err)
 			}
 		})
 	}
-	if pool, err := trustStore(properties(t), new(warnings)); pool != nil || err != nil {
+	if pool, _, err := trustStore(properties(t), new(warnings)); pool != nil || err != nil {
 		t.Errorf("without a setting: %v, %v", pool, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/security/certpath"
 )
 
 // settings are the TLS settings of a Server or a Client.
@@ -153,6 +154,15 @@ func (s *settings) canUseTLS12(isNode bool) bool {
 		}
 	}
 	return !isNode || len(s.newest.keys) == 0
+}
+
+// ownUse returns what the cipher suites of a listener ask of its certificate. With suites of both kinds, that depends
+// on the client.
+func (s *settings) ownUse() certpath.Use {
+	if slices.ContainsFunc(s.ciphers, func(id uint16) bool { return serverUse(id) != certpath.Server }) {
+		return certpath.Any
+	}
+	return certpath.Server
 }
 
 // maxVersion returns the version that ssl.protocol names. It is a limit for clients; for servers it has no effect.

@@ -8,31 +8,33 @@ import (
 	"slices"
 
 	"kstorage/internal/base/disk"
+	"kstorage/internal/security/certpath"
 )
 
-// trustStore returns the trusted certificates, nil if no trust store is set.
-func trustStore(get Lookup, w *warnings) (*x509.CertPool, error) {
+// trustStore returns the trusted certificates and where they come from, nil if no trust store is set.
+func trustStore(get Lookup, w *warnings) (roots *certpath.Anchors, where string, err error) {
 	s, err := openStore(get, "ssl.truststore", "ssl.truststore.certificates")
 	if s == nil && err == nil {
 		s = jvmTrustStore(get, w)
 	}
 	if s == nil {
-		return nil, err
+		return nil, "", err
 	}
 	entries, err := s.entries()
 	if err != nil {
-		return nil, s.failed(err)
+		return nil, "", s.failed(err)
 	}
 	if !slices.ContainsFunc(entries, func(e entry) bool { return len(e.chain) == 1 }) {
 		w.add("the trust store has a CA only in the chain of a key, where it is not trusted, as in Kafka", s.where,
 			"add it with keytool -importcert")
 	}
-	return s.pool(entries, w)
+	roots, err = s.anchors(entries, w)
+	return roots, s.where, err
 }
 
-// pool trusts the first certificate of each entry, as Java does. A bundle of CAs may have some that Go cannot read.
-func (s *store) pool(entries []entry, w *warnings) (*x509.CertPool, error) {
-	pool, count := x509.NewCertPool(), 0
+// anchors trusts the first certificate of each entry, as Java does. A bundle of CAs may have some that Go cannot read.
+func (s *store) anchors(entries []entry, w *warnings) (*certpath.Anchors, error) {
+	var trusted []*x509.Certificate
 	var failure error
 	for i, e := range entries {
 		if len(e.chain) == 0 {
@@ -47,13 +49,12 @@ func (s *store) pool(entries []entry, w *warnings) (*x509.CertPool, error) {
 			w.add("a certificate of the trust store is not used: "+failure.Error(), s.where, "")
 			continue
 		}
-		pool.AddCert(c)
-		count++
+		trusted = append(trusted, c)
 	}
-	if count == 0 {
+	if trusted == nil {
 		return nil, s.failed(cmp.Or(failure, errors.New("it has no certificate that is marked as trusted")))
 	}
-	return pool, nil
+	return certpath.NewAnchors(trusted), nil
 }
 
 const trustStoreProperty = "javax.net.ssl.trustStore"

@@ -13,6 +13,12 @@ func (w *warnings) add(what, where, fix string) {
 	*w = append(*w, &problem.Problem{What: what, Where: where, Fix: fix})
 }
 
+func (w *warnings) addAll(problems []*problem.Problem) {
+	for _, p := range problems {
+		*w = append(*w, p)
+	}
+}
+
 // Warnings returns what the operator should know about the settings: *problem.Problem, joined.
 func (s *Server) Warnings() error {
 	if s == nil {

@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kstorage/internal/security/certpath"
 	"kstorage/internal/security/issuer"
 )
 
@@ -157,6 +158,7 @@ func (c *tokenClient) explain(err error) *issuer.Error {
 		return e
 	}
 	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
+	fault, isFault := errors.AsType[*certpath.Error](err)
 	name, isName := errors.AsType[x509.HostnameError](err)
 	call, isCall := errors.AsType[*os.SyscallError](err)
 	op, isOp := errors.AsType[*net.OpError](err)
@@ -171,6 +173,8 @@ func (c *tokenClient) explain(err error) *issuer.Error {
 			"add its CA to "+c.TrustStore+": the trust store for the nodes does not apply")
 	case isInvalid:
 		return c.fail("has an invalid certificate: "+invalid.Error(), "renew it, and check the clock of this host")
+	case isFault:
+		return c.fail("has an invalid certificate: "+fault.Reason, fault.Fix)
 	case isName:
 		return c.fail("has a certificate for another name: "+name.Error(), "use a host name that is in the certificate")
 	case isOp && op.Op == "remote error":

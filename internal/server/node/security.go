@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"kstorage/internal/base/problem"
@@ -54,6 +56,9 @@ func (n *node) watchCertificates(ctx context.Context) {
 			n.Log.Info("The certificates have changed and were reloaded", "of", of)
 		})
 	}
+	var watchers sync.WaitGroup
+	defer watchers.Wait()
+	watchers.Go(func() { n.watchTrustStores(ctx, own) })
 	for running := true; running; running = wire.Sleep(ctx, 24*time.Hour) {
 		for of, stores := range own {
 			if err := stores.Expiring(n.Now()); err != nil {
@@ -61,6 +66,38 @@ func (n *node) watchCertificates(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// watchTrustStores logs each trusted certificate once when it has expired, unless the start has done that.
+func (n *node) watchTrustStores(ctx context.Context, own map[string]*security.Stores) {
+	logged := slices.Clone(n.settings.Warnings)
+	for {
+		now := n.Now()
+		pause := 24 * time.Hour // a store may be replaced
+		for _, stores := range own {
+			for _, line := range outdatedLines(n.Config, stores, now, logged) {
+				n.Log.Warn(line)
+				logged = append(logged, line)
+			}
+			if at, ok := stores.NextOutdated(now); ok {
+				pause = min(pause, at.Sub(now))
+			}
+		}
+		if !wire.Sleep(ctx, pause) {
+			return
+		}
+	}
+}
+
+// outdatedLines returns the warnings about trusted certificates that no earlier line has. Listeners often name the
+// same store, each with a setting of its own.
+func outdatedLines(c *config.Config, stores *security.Stores, now time.Time, earlier []string) (lines []string) {
+	for _, p := range stores.Outdated(now) {
+		if !slices.ContainsFunc(earlier, func(line string) bool { return strings.HasPrefix(line, p.What) }) {
+			lines = append(lines, warningLines(c, p)...)
+		}
+	}
+	return lines
 }
 
 // stores returns the key stores of this node by their use.
@@ -86,14 +123,28 @@ func (n *node) certificateExpiry() map[string]time.Time {
 	return expiry
 }
 
-// securityWarnings returns a line for each security setting that does not have the effect that it suggests.
+// securityWarnings returns a line for each security setting that does not have the effect that it suggests, and for
+// each fault of the node's own certificates.
 func securityWarnings(c *config.Config, s *settings) []string {
 	all := []error{c.SecurityWarnings(), s.Rules.Warnings(), s.ToControllers.Warnings(), s.ToBrokers.Warnings()}
+	stores := []*security.Stores{s.ToControllers.Stores(), s.ToBrokers.Stores()}
 	for _, l := range s.Listeners {
 		all = append(all, l.Security.Warnings())
+		stores = append(stores, l.Security.Stores())
+		if l.Name == c.ControllerListener() { // the other controllers probably have the same settings
+			all = append(all, l.Security.CheckClient(s.ToControllers))
+		}
 	}
-	var lines []string
-	for _, warning := range problem.All(c.Conceal(distinct(errors.Join(all...)))) {
+	lines := warningLines(c, distinct(errors.Join(all...)))
+	for _, each := range stores {
+		lines = append(lines, outdatedLines(c, each, time.Now(), lines)...)
+	}
+	return lines
+}
+
+// warningLines returns a line for each of the joined warnings, without secrets.
+func warningLines(c *config.Config, warnings error) (lines []string) {
+	for _, warning := range problem.All(c.Conceal(warnings)) {
 		line := warning.Error()
 		if p, ok := errors.AsType[*problem.Problem](warning); ok && p.Fix != "" {
 			line += "; " + p.Fix

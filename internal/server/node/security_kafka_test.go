@@ -47,9 +47,6 @@ var unlikeKafka = map[string]string{
 	"peer.pem trusts negative+peer.p12":          "User:CN=peer",
 	"peer+negative.p12 trusts peer+negative.p12": "User:CN=negative",
 	"negative+peer.p12 trusts negative+peer.p12": "User:CN=negative",
-	// Go's server chooses the key whose certificate has the host name.
-	"foreign-key.p12 trusts ca.pem":          "User:CN=peer",
-	"foreign-key.p12 trusts foreign-key.p12": "User:CN=other",
 	// Kafka checks the value although it has no effect.
 	"PLAINTEXT " + ofController + "ssl.client.auth=Required":      "User:ANONYMOUS",
 	"SASL_PLAINTEXT " + ofController + "ssl.client.auth=Required": "User:node",

@@ -26,7 +26,7 @@ func TestSecurityWarnings(t *testing.T) {
 		{"SSL", tls + "ssl.cipher.suites=TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384", "use TLS_CHACHA20_POLY1305_SHA256:"},
 		{"SSL", tls + "ssl.cipher.suites=TLS_AES_128_GCM_SHA256,TLS_OTHER", `not used: "TLS_OTHER"`},
 		{"SSL", tlsLines("two-keys.p12", "ca.pem"), `prefers "CN=peer"`},
-		{"SSL", tlsLines("sha1.pem", "ca.pem"), `"CN=sha1" is signed with ECDSA-SHA1`},
+		{"SSL", tlsLines("sha1.pem", "ca.pem"), "(certificate 1 of the chain) is signed with ECDSA-SHA1"},
 		{"SSL", tlsLines("openssl.p12", "openssl.p12"), "a CA only in the chain of a key"},
 		{"SSL", tlsLines("peer.pem", "ca-brainpool.pem"), "not used: certificate 1"},
 	} {

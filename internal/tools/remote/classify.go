@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/security/certpath"
 )
 
 const fixNodeSecurity = "check that all nodes have the same TLS and SASL settings for the controller listener, " +
@@ -219,10 +220,13 @@ func isClosed(err error) bool {
 // fixTLS returns the way out of a failed TLS handshake.
 func fixTLS(e *wire.AuthError) Fix {
 	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](e)
+	fault, isFault := errors.AsType[*certpath.Error](e)
 	switch {
+	case isFault:
+		return forBoth(fault.Fix)
 	case isInvalid && invalid.Reason == x509.Expired:
 		return forBoth("give the server a valid certificate, and check the clocks of both machines")
-	case isInvalid, errors.As(e, new(x509.UnknownAuthorityError)):
+	case errors.As(e, new(x509.UnknownAuthorityError)):
 		return forBoth("add the CA that signed the server's certificate to ssl.truststore.location")
 	case errors.As(e, new(x509.HostnameError)):
 		return forBoth("use a host name that is in the certificate, " +
