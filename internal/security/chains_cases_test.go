@@ -216,11 +216,14 @@ func constraintCases() (cases []chainCase) {
 		{"permits an otherName, not critical", subtrees(false, 0, otherName)},
 	}
 	mail := pkix.AttributeTypeAndValue{Type: asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 9, 1}, Value: "a@example.com"}
+	secondName := tagged(0, true, der(unknownID), der(tagged(0, true, der("y"))))
 	names := []trait{
 		{"a DNS name", forTestHost},
 		{"a common name", pki.Hosts()},
 		{"10.0.0.1", pki.Hosts(testHost, "10.0.0.1")},
 		{"::1", pki.Hosts(testHost, "::1")},
+		{"that otherName", pki.Extension(standardID(17), false, []asn1.RawValue{dns(testHost), otherName})},
+		{"another otherName", pki.Extension(standardID(17), false, []asn1.RawValue{dns(testHost), secondName})},
 		{"O=Ours", func(d *pki.Draft) { d.Subject.Organization = []string{"Ours"} }},
 		{"a mail address", func(d *pki.Draft) { d.Subject.ExtraNames = append(d.Subject.ExtraNames, mail) }},
 	}

@@ -2,8 +2,11 @@ package security
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"slices"
 	"testing"
+
+	"kstorage/internal/testing/pki"
 )
 
 func TestVersionsAndSuites(t *testing.T) {
@@ -52,4 +55,19 @@ func TestProtocol(t *testing.T) {
 	}
 	_, err := ReadClient("SSL", "sasl.mechanism", properties(t, "ssl.protocol=TLSv1.1"))
 	checkProblem(t, err, "below the enabled versions")
+}
+
+// In a suite TLS_RSA_*, the key of the server decrypts. In all others it signs.
+func TestKeyUsageFitsTheSuite(t *testing.T) {
+	ca := pki.Root("ca")
+	keys := owning(ca.Issue("node", forTestHost, pki.WithKey(rsaKey()), keyUsage(x509.KeyUsageKeyEncipherment)))
+	for suite, want := range map[string]bool{
+		"TLS_RSA_WITH_AES_128_GCM_SHA256": true, "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256": false,
+	} {
+		s := newServer(t, "SSL", nil, keys, trusting(ca), "ssl.cipher.suites="+suite)
+		_, _, err := connect(t, s.TLS(), newClient(t, trusting(ca), "ssl.cipher.suites="+suite).TLS(testHost))
+		if (err == nil) != want || (s.Warnings() == nil) != want {
+			t.Errorf("%s: error %v, warnings %v", suite, err, s.Warnings())
+		}
+	}
 }

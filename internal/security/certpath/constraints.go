@@ -33,6 +33,7 @@ func addSubjectNames(c *x509.Certificate) {
 
 // The tags of a GeneralName (RFC 5280, 4.2.1.6).
 const (
+	tagOther     = 0
 	tagEmail     = 1
 	tagDNS       = 2
 	tagDirectory = 4
@@ -49,17 +50,16 @@ func (p path) checkSubtrees(link int) error {
 		Permitted []subtree `asn1:"optional,tag:0"`
 		Excluded  []subtree `asn1:"optional,tag:1"`
 	}
-	e, isConstrained := extension(ca, oidNameConstraints)
-	if link == 0 || !isConstrained {
+	if link == 0 || !hasExtension(ca, oidNameConstraints) {
 		return nil
 	}
 	isDecoded := decodeExtension(ca, oidNameConstraints, &constraints)
 	hasOthers := slices.ContainsFunc(slices.Concat(constraints.Permitted, constraints.Excluded), func(s subtree) bool {
 		isKnown := slices.Contains([]int{tagEmail, tagDNS, tagDirectory, tagURI, tagIP}, s.Base.Tag)
-		applies := func(c *x509.Certificate) bool { return alternativeNames(c, s.Base.Tag) != nil }
+		applies := func(c *x509.Certificate) bool { return hasNameLike(c, s.Base) }
 		return !isKnown && slices.ContainsFunc(p.links[:link], applies)
 	})
-	if !isDecoded || (e.Critical && hasOthers) {
+	if !isDecoded || hasOthers {
 		return p.fault(ca, "has name constraints of a kind that kstorage cannot check",
 			"add that CA to ssl.truststore.location, where its constraints do not apply")
 	}
@@ -77,6 +77,21 @@ func (p path) checkSubtrees(link int) error {
 		}
 	}
 	return nil
+}
+
+// hasNameLike reports whether a certificate has an alternative name of the same kind as another name.
+func hasNameLike(c *x509.Certificate, other asn1.RawValue) bool {
+	return slices.ContainsFunc(alternativeNames(c, other.Tag), func(name asn1.RawValue) bool {
+		return name.Tag != tagOther || typeOf(name).Equal(typeOf(other))
+	})
+}
+
+// typeOf returns the type with which an otherName begins, nil if it is malformed.
+func typeOf(otherName asn1.RawValue) (id asn1.ObjectIdentifier) {
+	if _, err := asn1.Unmarshal(otherName.Bytes, &id); err != nil {
+		return nil
+	}
+	return id
 }
 
 // directoryNames returns the canonical names of the subtrees that are directory names.
