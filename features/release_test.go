@@ -47,7 +47,7 @@ func TestReleases(t *testing.T) {
 		}
 		before := &releases[i-1]
 		if before.DefaultVersion(false) >= r.DefaultVersion(false) ||
-			before.DefaultVersion(true) >= r.DefaultVersion(true) {
+			before.DefaultVersion(true) > r.DefaultVersion(true) { // a release may add no unstable level
 			t.Errorf("%v is not newer than %v", r, before)
 		}
 		for name, n := range before.features {
