@@ -4,6 +4,8 @@ import (
 	"errors"
 	"syscall"
 	"testing"
+
+	"kstorage/internal/base/disk"
 )
 
 // A volume may be mounted in a file system without fsync. That excuses nothing that the run itself has changed.
@@ -39,5 +41,20 @@ func TestParentWithoutSync(t *testing.T) {
 				t.Errorf("%s, %v: got %v, want %v", c.name, cause, err, want)
 			}
 		}
+	}
+}
+
+// The directory exists when its sync fails, so the error must not say that it cannot be created.
+func TestErrorNamesTheSync(t *testing.T) {
+	failure := &disk.SyncError{Dir: "/shared", FileSystem: "vboxsf", Err: syscall.EINVAL}
+	d := diskWith(t, map[string]string{"/shared/": ""})
+	p, err := newPlan(nodeOptions("/shared/data"), brokenDisk{d, map[string]error{"SyncDir /shared": failure}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = p.Apply()
+	const want = "cannot sync the directory /shared on a file system of the type vboxsf: invalid argument"
+	if !disk.LacksSync(err) || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
 	}
 }

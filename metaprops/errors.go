@@ -40,7 +40,7 @@ type DirError struct {
 
 // Error returns a message that has the id of the user if permissions are missing.
 func (e *DirError) Error() string {
-	return fmt.Sprintf("cannot %s %s: %s", e.Op, e.Path, disk.Reason(e.Err))
+	return disk.Failure(e.Op, e.Path, e.Err)
 }
 
 func (e *DirError) Unwrap() error { return e.Err }

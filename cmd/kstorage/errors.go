@@ -66,6 +66,9 @@ func (s *session) explainOne(err error) error {
 			p.Where = "formatted before the failure: " + strings.Join(e.Done, ", ")
 			p.Fix = "run the same command with --ignore-formatted to format the others"
 		}
+		if disk.LacksSync(e) { // another run would fail too
+			p.Fix = disk.FixNoSync
+		}
 	case *checkpoint.CorruptError:
 		p.What = "the file is corrupt: " + e.Reason
 		p.Where = fmt.Sprintf("%s, byte %d", e.File, e.Offset)

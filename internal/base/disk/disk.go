@@ -15,7 +15,7 @@ import (
 	"kstorage/internal/base/textfile"
 )
 
-// FS is a file system. Errors are *fs.PathError or *os.LinkError, as in package os. The methods that read or write
+// FS is a file system. Errors wrap *fs.PathError or *os.LinkError, as in package os. The methods that read or write
 // a file fail with ErrSpecial for a pipe, a device or a socket.
 type FS interface {
 	// ReadFile reads a text file. It fails for one of more than textfile.MaxBytes.
@@ -114,7 +114,10 @@ func (osFS) SyncDir(name string) error {
 		return err
 	}
 	defer d.Close()
-	return d.Sync()
+	if err := d.Sync(); err != nil {
+		return &SyncError{Dir: name, FileSystem: fileSystemOf(name), Err: err}
+	}
+	return nil
 }
 
 // osFile adds SyncData to a file.

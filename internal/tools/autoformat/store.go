@@ -3,7 +3,6 @@ package autoformat
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 
 	"github.com/google/uuid"
@@ -109,12 +108,15 @@ func (s store) failed(op, name string, err error) error {
 		return nil
 	}
 	p := &problem.Problem{
-		What: fmt.Sprintf("cannot %s %s: %s", op, s.path(name), disk.Reason(err)),
+		What: disk.Failure(op, s.path(name), err),
 		Fix:  "check the disk, its free space and this user's permissions, then run the command again",
 		Err:  err,
 	}
 	if errors.Is(err, fs.ErrPermission) {
 		p.Fix = logdir.FixPermission(disk.OS, s.dir)
+	}
+	if disk.LacksSync(err) {
+		p.Fix = disk.FixNoSync
 	}
 	return p
 }

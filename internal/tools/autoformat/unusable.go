@@ -63,6 +63,9 @@ func isEmptyAndUnusable(dirs metaprops.Ensemble, failed *format.DirError) bool {
 
 func (o Options) fixUnusable(failed *format.DirError) string {
 	repair := "make the directory writable"
+	if disk.LacksSync(failed) {
+		repair = disk.FixNoSync
+	}
 	if errors.Is(failed, fs.ErrPermission) {
 		repair = "check the directory's mode, and that this is the server's user. Then " +
 			logdir.FixOwner(disk.OS, failed.Dir)

@@ -188,11 +188,14 @@ func (st *Storage) fail(d *logDir, op, path string, err error) error {
 		op, path, err = dirErr.Op, dirErr.Path, dirErr.Err
 	}
 	e := &problem.Problem{
-		What: fmt.Sprintf("cannot %s %s: %s", op, path, disk.Reason(err)), Err: err,
+		What: disk.Failure(op, path, err), Err: err,
 		Fix: "check the disk, its free space and this user's permissions, or use another directory in " + st.config.File,
 	}
 	if errors.Is(err, fs.ErrPermission) {
 		e.Fix = logdir.FixPermission(st.fs, d.Path)
+	}
+	if disk.LacksSync(err) {
+		e.Fix = disk.FixNoSync
 	}
 	if value, ok := errors.AsType[*metaprops.ValueError](err); ok {
 		e.Fix = fmt.Sprintf("correct %s in %s; cluster.id is the same on all nodes, node.id is the one in the configuration",
