@@ -9,6 +9,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/server/node"
 	"kstorage/internal/tools/autoformat"
+	"kstorage/internal/tools/client"
 )
 
 // dryRunResult is the JSON document of start --dry-run. Obstacles are errors.
@@ -38,12 +39,22 @@ func (s *session) dryRun(ctx context.Context, o *startOptions, in config.Input) 
 	warnings, err := check(conf, s.LocalHostName)
 	s.WarnAll(conf.Warnings)
 	s.WarnAll(warnings)
-	if err := errors.Join(obstacles, err); err != nil {
+	if err := errors.Join(obstacles, err, s.checkNames(ctx, o, conf)); err != nil {
 		return err
 	}
 	text := fmt.Sprintf("Found no obstacle to starting node %d with kstorage.\n", conf.NodeID)
 	document := dryRunResult{Document: s.Document(), NodeID: conf.NodeID, Formats: formatting != ""}
 	return s.Result(document, text+formatting)
+}
+
+// checkNames resolves the hosts that the start needs.
+func (s *session) checkNames(ctx context.Context, o *startOptions, conf *config.Config) error {
+	warnings, err := node.CheckNames(ctx, conf, client.ControllerAddresses(conf))
+	s.WarnAll(warnings)
+	if unresolved := node.Resolve(ctx, o.metricsListen.Value); unresolved != nil {
+		return errors.Join(err, o.addressError(unresolved))
+	}
+	return err
 }
 
 // previewFormat returns the line that says how a start would format the node, or "" if it would not.

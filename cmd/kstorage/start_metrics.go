@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/nss"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/textfile"
 	"kstorage/internal/cli"
@@ -40,9 +41,14 @@ func (o *metricsOptions) addressError(err error) error {
 	if failed, ok := errors.AsType[*net.OpError](err); ok {
 		err = failed.Err // without the address, which Where has already
 	}
+	reason := disk.Reason(err)
+	if gap := nss.Find(err); gap != nil {
+		reason = gap.Reason()
+		fix = gap.Fix()
+	}
 	return &problem.Problem{
 		What:  "cannot serve metrics",
-		Where: o.metricsListen.From + " " + o.metricsListen.Value + ": " + disk.Reason(err),
+		Where: o.metricsListen.From + " " + o.metricsListen.Value + ": " + reason,
 		Fix:   fix,
 	}
 }

@@ -35,7 +35,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"kstorage/internal/base/disk"
@@ -152,10 +151,11 @@ func withFix(err error) error {
 	if _, explained := errors.AsType[*problem.Problem](err); !ok || explained {
 		return err
 	}
-	return &problem.Problem{
-		What: fmt.Sprintf("cannot %s %s: %s", failed.Op, failed.Path, disk.Reason(failed.Err)), Err: err,
-		Fix: "check the disk, its free space and this user's permissions, then restart",
+	fix := "check the disk, its free space and this user's permissions, then restart"
+	if disk.LacksSync(err) {
+		fix = disk.FixNoSync
 	}
+	return &problem.Problem{What: disk.Failure(failed.Op, failed.Path, err), Fix: fix, Err: err}
 }
 
 // node holds the parts of a node. newNode and open set them, and then they do not change.
@@ -323,16 +323,7 @@ func (n *node) bind() error {
 	for _, l := range s.Listeners {
 		listener, err := n.Listen(l.Address())
 		if err != nil {
-			fix := "set listeners to an address of this host and a port that this user may open"
-			if errors.Is(err, syscall.EADDRINUSE) {
-				fix = "stop the process that uses this port (ss -ltnp shows it), or set listeners to another port"
-			}
-			return &problem.Problem{
-				What:  fmt.Sprintf("cannot listen on %s: %v", l.Address(), disk.Reason(errors.Unwrap(err))),
-				Where: "listeners: " + l.Name,
-				Fix:   fix,
-				Err:   err,
-			}
+			return cannotListen(l.Name, l.Address(), err)
 		}
 		n.servers = append(n.servers, &server{listen: l, listener: listener})
 		address := listener.Addr().(*net.TCPAddr)

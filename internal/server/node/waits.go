@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
 
 	"kstorage/features"
+	"kstorage/internal/base/nss"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/raft"
@@ -110,7 +112,7 @@ func (n *node) noLeaderAdvice() string {
 	for _, s := range n.peers.Silent() {
 		switch {
 		case s.DNS != nil:
-			unresolved = append(unresolved, fmt.Sprintf("%s (%s)", s.Address, s.DNS.Err))
+			unresolved = append(unresolved, fmt.Sprintf("%s (%s)", s.Address, whyUnresolved(s.DNS)))
 		case s.ID <= raft.None: // a bootstrap server, which may be the same node
 		case s.Auth != nil:
 			silent = append(silent, fmt.Sprintf("%d at %s (%v)", s.ID, s.Address, s.Auth))
@@ -134,6 +136,13 @@ func (n *node) noLeaderAdvice() string {
 			shell.Kstorage("check")))
 	}
 	return strings.Join(advice, ". ")
+}
+
+func whyUnresolved(err *net.DNSError) string {
+	if gap := nss.Find(err); gap != nil {
+		return gap.Reason() + ": " + gap.Fix()
+	}
+	return err.Err
 }
 
 // leaderSilence returns the time since the leader's last successful Fetch response, or 0 up to two fetch timeouts. A

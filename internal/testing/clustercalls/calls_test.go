@@ -141,12 +141,17 @@ type site struct {
 	quorum     cluster.Quorum
 }
 
+// steadyLeader keeps the load of the calls from causing an election.
+const steadyLeader = "controller.quorum.fetch.timeout.ms=60000"
+
 func startSite(t *testing.T, bin, level string) site {
+	return startQuorum(t, bin, cluster.NewQuorum(t.TempDir(), 3, steadyLeader), cluster.ID, level)
+}
+
+func startQuorum(t *testing.T, bin string, q cluster.Quorum, id, level string) site {
 	kstorage := filepath.Join(bin, "kstorage")
-	// The load of the calls must not cause an election.
-	q := cluster.NewQuorum(t.TempDir(), 3, "controller.quorum.fetch.timeout.ms=60000")
 	cluster.KillAfter(t, q...)
-	must(t, q.Format(kstorage, "--cluster-id", cluster.ID, "--release-version", level))
+	must(t, q.Format(kstorage, "--cluster-id", id, "--release-version", level))
 	for _, n := range q {
 		must(t, n.Start(kstorage))
 	}

@@ -14,6 +14,9 @@ var hidden = []string{
 
 	// Log directories, and their volumes.
 	"var/lib/kafka", "bitnami", "tmp/kafka-logs", "tmp/kraft-combined-logs", "etc/fstab",
+
+	// The modules that resolve host names.
+	"etc/nsswitch.conf",
 }
 
 // withoutKafka is a root directory in which the hidden places do not exist.

@@ -24,7 +24,7 @@ const minInSyncKey = "min.insync.replicas"
 var controllerKeys = []string{"default.replication.factor", "num.partitions"}
 
 // warnOfDefaults compares the file of a joining broker with the cluster.
-func (n *joiningNode) warnOfDefaults(ctx context.Context, r report, image *metadata.Image) {
+func (n *joiningNode) warnOfDefaults(ctx context.Context, leader remote.Member, image *metadata.Image) {
 	if !n.Config.IsBroker {
 		return
 	}
@@ -35,10 +35,10 @@ func (n *joiningNode) warnOfDefaults(ctx context.Context, r report, image *metad
 	if len(raised) == 0 {
 		return
 	}
-	leader := n.connect(r.leader)
-	defer leader.Close()
+	c := n.connect(leader.Route()).As(leader)
+	defer c.Close()
 	for _, key := range raised {
-		if warning := judgeDefault(n.Config, key, askSetting(ctx, leader, r.leaderID, key)); warning != "" {
+		if warning := judgeDefault(n.Config, key, askSetting(ctx, c, leader.ID, key)); warning != "" {
 			n.warn("%s", warning)
 		}
 	}

@@ -143,6 +143,7 @@
 //
 // The node then joins:
 //
+//	warns    warnOfLeaderAddress      the leader responds only at another address than it advertises
 //	warns    judgeMinInSync           the cluster overrides the broker's min.insync.replicas
 //	warns    judgeDefault             the active controller does not have the broker's defaults for new topics
 //	warns    admit                    this user may not see whether the node.id is in use

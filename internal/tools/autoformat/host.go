@@ -327,7 +327,8 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 		}
 		return false, nil
 	}
-	m.joining.warnOfDefaults(ctx, r, view.metadata.Image)
+	m.joining.warnOfLeaderAddress(ctx, view.member)
+	m.joining.warnOfDefaults(ctx, view.member, view.metadata.Image)
 	m.result, err = m.joining.admit(view, address)
 	return err == nil, err
 }

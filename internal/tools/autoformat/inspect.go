@@ -28,7 +28,8 @@ const watchPause = 50 * time.Millisecond
 
 // clusterView is what a node has learned from the leader before it joins.
 type clusterView struct {
-	leader   string         // its address
+	leader   string         // the address at which it responds
+	member   remote.Member  // the leader, for further requests
 	metadata *backup.Backup // the committed metadata; never nil
 
 	skipped     metadata.Skipped // what metadata lacks
@@ -54,13 +55,18 @@ func newClusterView(r report, log metadata.Outline, nodeID int32) clusterView {
 
 // inspect gathers the view of a cluster with a leader. An error is that of a request.
 func (n *joiningNode) inspect(ctx context.Context, r report) (clusterView, error) {
-	leader := n.connect(r.leader)
+	leader, member, err := n.connectToLeader(ctx, r)
+	if err != nil {
+		return clusterView{}, err
+	}
 	defer leader.Close()
 	log, err := n.readMetadata(ctx, leader, r)
 	if err != nil {
 		return clusterView{}, err
 	}
 	view := newClusterView(r, log, n.Config.NodeID)
+	view.leader = member.Route()
+	view.member = member
 	if n.rejoinsAfterLoss() && !n.votesWithoutLog(view) {
 		return view, nil
 	}
@@ -218,7 +224,8 @@ func (n *joiningNode) judgeJoin(view clusterView) *problem.Problem {
 func (n *joiningNode) silentLeader(r report, err error) *problem.Problem {
 	p := explain(r.leader, err)
 	p.What = "a response of the leader"
-	if local := client.LocalhostLeader(r.leaderID, r.leader, r.address); local != nil && !isDenied(err) {
+	hasOwnReason := isDenied(err) || remote.IsOtherCluster(err)
+	if local := client.LocalhostLeader(r.leaderID, r.leader, r.address); local != nil && !hasOwnReason {
 		p.Where = local.Where
 		p.Fix = local.Fix
 	}

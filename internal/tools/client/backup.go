@@ -79,7 +79,7 @@ func (l Log) catchUp(
 	sendRaft := func(ctx context.Context, r raft.Request) (kmsg.Response, error) {
 		ctx, stop := c.discovery.whileActive(ctx, leader)
 		defer stop()
-		return c.connections.to(leader.Address).SendRaft(ctx, r)
+		return c.connections.of(leader).SendRaft(ctx, r)
 	}
 	source := remote.LogSource{Name: leader.String(), Epoch: raft.Epoch(q.LeaderEpoch), Send: sendRaft}
 	position := readPosition{at: time.Now()}

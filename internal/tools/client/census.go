@@ -40,7 +40,7 @@ func takeCensus(ctx context.Context, c *Cluster) *health.Census {
 	for _, address := range c.options.Bootstrap {
 		s.requests.Go(func() {
 			for _, target := range c.connections.resolve(ctx, address) {
-				s.visit(ctx, address, target)
+				s.visit(ctx, nodeAt(address), target)
 			}
 		})
 	}
@@ -48,8 +48,8 @@ func takeCensus(ctx context.Context, c *Cluster) *health.Census {
 	return s.result()
 }
 
-// visit begins to ask one server behind an address, unless it was asked before.
-func (s *census) visit(ctx context.Context, address, target string) {
+// visit begins to ask one server behind the address of a node, unless it was asked before.
+func (s *census) visit(ctx context.Context, n Node, target string) {
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	if _, asked := s.contacts[target]; asked {
@@ -59,13 +59,13 @@ func (s *census) visit(ctx context.Context, address, target string) {
 	s.requests.Go(func() {
 		limited, cancel := context.WithTimeout(ctx, s.limit)
 		defer cancel()
-		own := clientOfTarget(s.cluster, address, target)
+		own := clientOfTarget(s.cluster, n.Address, target)
 		defer own.Close()
-		contact, members := askContact(limited, own, address)
+		contact, members := askContact(limited, own, n)
 		contact.Address = target
 		s.record(contact, members)
 		for _, m := range members {
-			s.visit(ctx, m.Address, m.Address)
+			s.visit(ctx, m, m.Address)
 		}
 	})
 }
@@ -99,9 +99,12 @@ func (s *census) result() *health.Census {
 	return result
 }
 
-// askContact asks the node at an address what it is. It also returns the controllers that are registered there.
-func askContact(ctx context.Context, c *Cluster, address string) (health.Contact, []Node) {
-	client := c.connections.to(address)
+// askContact asks a node what it is. It also returns the controllers that are registered there.
+func askContact(ctx context.Context, c *Cluster, n Node) (health.Contact, []Node) {
+	if n.member != nil { // without a leader, the last one may be waiting under --auto
+		n = n.other(n.ID, n.Address)
+	}
+	client := c.connections.of(n)
 	probed, err := client.Probe(ctx, rendezvous.Status{}, nil)
 	if err != nil {
 		return health.Contact{Presence: health.Silent, Reason: remote.Classify(err).Reason}, nil
@@ -120,7 +123,7 @@ func askContact(ctx context.Context, c *Cluster, address string) (health.Contact
 			contact.NamedLeader = evidence.Of(int32(fetched.LeaderID))
 		}
 	}
-	n, err := c.discovery.describe(ctx, address)
+	n, err = c.discovery.describe(ctx, n.Address)
 	if err != nil {
 		return contact, nil
 	}

@@ -37,7 +37,7 @@ func (c *connections) close() {
 	}
 }
 
-// to returns the shared client of an address.
+// to returns the shared client of an address, whichever cluster is there. For a Node, use of.
 func (c *connections) to(address string) *remote.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -51,9 +51,20 @@ func (c *connections) to(address string) *remote.Client {
 	return c.clients[address]
 }
 
-// open returns a client with a connection of its own, whose requests only their context limits. The caller closes it.
-func (c *connections) open(address string) *remote.Client {
-	return remote.NewClient(address, c.remoteOptions())
+// of returns the shared client of a node. At an address that the cluster has named, it sends no request to another
+// cluster.
+func (c *connections) of(n Node) *remote.Client { return n.guard(c.to(n.route())) }
+
+// open is of with a connection of its own, whose requests only their context limits. The caller closes it.
+func (c *connections) open(n Node) *remote.Client {
+	return n.guard(remote.NewClient(n.route(), c.remoteOptions()))
+}
+
+func (n Node) guard(client *remote.Client) *remote.Client {
+	if n.member == nil {
+		return client
+	}
+	return client.As(*n.member)
 }
 
 func (c *connections) remoteOptions() remote.Options {

@@ -4,24 +4,21 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/problem"
-	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/remote"
 )
 
 // slowAfter is how long the client waits for a node before it asks others.
 const slowAfter = time.Second
 
-// discovery finds the node that a request goes to.
+// discovery finds the node that a request goes to. This file has the bootstrap addresses, and members.go has the
+// addresses that the cluster names.
 type discovery struct {
 	options     *Options
 	connections *connections
@@ -128,12 +125,12 @@ func (d *discovery) describeAnyIP(ctx context.Context, address string, each, tot
 // describe asks the node at an address about its cluster.
 func (d *discovery) describe(ctx context.Context, address string) (Node, error) {
 	n := nodeAt(address)
-	endpointType, err := d.checkEndpointType(ctx, address)
+	endpointType, err := d.checkEndpointType(ctx, n)
 	if err != nil {
 		return n, err
 	}
 	if d.needsQuorum && endpointType == remote.Broker {
-		if err := d.checkForwardsQuorum(ctx, address); err != nil {
+		if err := d.checkForwardsQuorum(ctx, n); err != nil {
 			return n, err
 		}
 	}
@@ -143,8 +140,9 @@ func (d *discovery) describe(ctx context.Context, address string) (Node, error) 
 
 // checkEndpointType returns an error if a broker is at the address of a controller, or a controller at that of a
 // broker.
-func (d *discovery) checkEndpointType(ctx context.Context, address string) (remote.EndpointType, error) {
-	endpointType, err := d.connections.to(address).EndpointType(ctx)
+func (d *discovery) checkEndpointType(ctx context.Context, n Node) (remote.EndpointType, error) {
+	address := n.Address
+	endpointType, err := d.connections.of(n).EndpointType(ctx)
 	switch {
 	case endpointType == remote.Controller && !d.options.Controllers:
 		err = &problem.Problem{
@@ -174,104 +172,3 @@ func (d *discovery) skipFound() {
 }
 
 func rotate(list []string, first int) []string { return slices.Concat(list[first:], list[:first]) }
-
-// named returns the node with this id, or for AnyNode the responsible one.
-func (d *discovery) named(ctx context.Context, id int32) (Node, error) {
-	if id == AnyNode {
-		return d.responsible(ctx)
-	}
-	n, err := d.find(ctx)
-	if err != nil {
-		return Node{}, err
-	}
-	var known []string
-	for _, m := range n.members() {
-		if m.ID == id {
-			return m, nil
-		}
-		known = append(known, fmt.Sprintf("%d at %s", m.ID, m.Address))
-	}
-	kind := "brokers"
-	if d.options.Controllers {
-		kind = "controllers"
-	}
-	unknown := &problem.Problem{
-		What:  fmt.Sprintf("there is no node %d", id),
-		Where: fmt.Sprintf("the %s that %v knows: %s", kind, n, strings.Join(known, ", ")),
-	}
-	return Node{}, absentError{unknown}
-}
-
-// responsible returns the node that takes requests for the cluster: the active controller, or a broker, which forwards
-// them to it.
-func (d *discovery) responsible(ctx context.Context) (Node, error) {
-	n, err := d.find(ctx)
-	if err != nil || !d.options.Controllers {
-		return n, err
-	}
-	leaderID := n.cluster.ControllerID
-	for _, m := range n.members() {
-		if m.ID == leaderID {
-			m.active = true
-			return m, d.reach(ctx, m, n)
-		}
-	}
-	if leaderID >= 0 { // the controller has not registered yet
-		return Node{}, pendingf("%v does not know the address of the active controller, node %d", n, leaderID)
-	}
-	return Node{}, pendingf("%v knows no active controller", n)
-}
-
-// reach connects to the active controller, which another node has named. If that fails, no change has been sent.
-func (d *discovery) reach(ctx context.Context, leader, namedBy Node) error {
-	localhost := LocalhostLeader(leader.ID, leader.Address, namedBy.Address)
-	if localhost != nil && !d.leadsCluster(ctx, leader) && !expired(ctx) {
-		return localhost
-	}
-	_, err := send(ctx, d, leader, idempotentRequest, func(ctx context.Context, client *remote.Client) (int16, error) {
-		return client.Version(ctx, kmsg.DescribeCluster)
-	})
-	if d.mayLackUser(err) {
-		return d.awaitUser(err)
-	}
-	return err
-}
-
-// whileActive returns a context that ends when another controller has replaced n, if n is the active one. A frozen
-// leader keeps its connections open.
-func (d *discovery) whileActive(ctx context.Context, n Node) (_ context.Context, stop func()) {
-	if !n.active {
-		return ctx, func() {}
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	var watchers sync.WaitGroup
-	for _, m := range n.members() {
-		if m.ID == n.ID {
-			continue
-		}
-		watchers.Go(func() {
-			if d.awaitActive(ctx, m) {
-				cancel(&remote.Failure{Reason: fmt.Sprintf("no response, and %v has become the active controller", m)})
-			}
-		})
-	}
-	return ctx, func() {
-		cancel(nil)
-		watchers.Wait()
-	}
-}
-
-// awaitActive waits until a controller leads. It returns false if ctx ends first. DescribeCluster would not do: in that
-// response, a leader that has resigned still names itself.
-func (d *discovery) awaitActive(ctx context.Context, n Node) bool {
-	client := d.connections.open(n.Address)
-	defer client.Close()
-	pause := slowAfter
-	for wire.Sleep(ctx, pause) {
-		if _, err := client.DescribeQuorum(ctx); err == nil {
-			return true
-		}
-		pause = slowAfter / 4
-	}
-	return false
-}

@@ -51,7 +51,8 @@ func TestRefusedUserIsAwaited(t *testing.T) {
 			k.options.FullTimeout = test.waits
 			k.discovery.accepted = test.accepted
 			_, atBootstrap := k.discovery.find(t.Context())
-			atLeader := k.discovery.reach(t.Context(), nodeAt("c2:1"), nodeAt("c1:1"))
+			asked := Node{Address: "c1:1", cluster: clusterOf(2)}
+			_, atLeader := k.discovery.reach(t.Context(), asked.other(2, "c2:1"))
 			for _, err := range []error{atBootstrap, atLeader} {
 				if !errors.Is(err, kerr.SaslAuthenticationFailed) || k.policy(task{}).limit(err) != test.want {
 					t.Errorf("%s: limit %d: %v", test.reason, k.policy(task{}).limit(err), err)

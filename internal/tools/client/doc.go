@@ -9,7 +9,8 @@
 //
 // The client tries the bootstrap addresses in order until one responds. If they are controllers (KIP-919), the response
 // has the address of the active controller, and the request goes there. If they are brokers, the request goes to the
-// broker that responded, which forwards it to the active controller.
+// broker that responded, which forwards it to the active controller. An address that the cluster names may lead to
+// another cluster, so the client sees the cluster id there first: see remote.Member.
 //
 // An attempt only says what has happened. retry_policy.go alone decides whether another attempt follows, and retry.go
 // has the loop. If a change of the voters ends with an error, the voter set decides whether the change was made.

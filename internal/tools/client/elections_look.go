@@ -82,7 +82,7 @@ func (e *Elections) look(ctx context.Context, keys []election.Key) ([]election.P
 		e.watch = health.NewWatch(q)
 	}
 	e.looker.view = &health.View{Watch: e.watch}
-	e.looker.addresses = map[int32][]string{}
+	e.looker.addresses = map[int32][]Node{}
 	through := e.lookThroughBroker
 	if e.cluster.options.Controllers {
 		through = e.lookThroughController
@@ -104,7 +104,7 @@ func (e *Elections) lookThroughController(ctx context.Context, keys []election.K
 	}
 	e.target = leader
 	image := e.cluster.reader.Backup().Image
-	e.looker.addImage(image)
+	e.looker.addImage(leader, image)
 	var partitions []election.Partition
 	for _, key := range keys {
 		if p, exists := image.Partition(key.TopicID, key.ID); exists {
@@ -125,7 +125,7 @@ func (e *Elections) lookThroughBroker(ctx context.Context, keys []election.Key) 
 	if !found {
 		return nil, pendingf("%v is behind in the metadata log", asked)
 	}
-	connection := e.cluster.connections.count(broker.Address)
+	connection := e.cluster.connections.count(broker.route())
 	wanted := map[election.Key]bool{}
 	topics := map[string]bool{}
 	for _, key := range keys {
@@ -140,7 +140,7 @@ func (e *Elections) lookThroughBroker(ctx context.Context, keys []election.Key) 
 	if err := s.addBrokers(ctx, broker); err != nil {
 		return nil, err
 	}
-	if e.cluster.connections.count(broker.Address) != connection {
+	if e.cluster.connections.count(broker.route()) != connection {
 		return nil, pendingf("the connection to %v broke while it described the partitions", broker)
 	}
 	e.target = broker

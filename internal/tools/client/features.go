@@ -147,7 +147,7 @@ func (f Features) update(ctx context.Context, levels []features.Level, t Upgrade
 
 // checkUpdatable returns an error if a node is known to be too old for an update.
 func (f Features) checkUpdatable(ctx context.Context, n Node) error {
-	newest, err := f.cluster.connections.to(n.Address).Version(ctx, kmsg.UpdateFeatures)
+	newest, err := f.cluster.connections.of(n).Version(ctx, kmsg.UpdateFeatures)
 	switch {
 	case errors.Is(err, wire.ErrUnsupported):
 		return &problem.Problem{

@@ -63,6 +63,10 @@ func (w *levelWait) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	n, err = c.discovery.behindProxy(ctx, n)
+	if err != nil {
+		return err
+	}
 	if len(n.members()) == 0 {
 		return pendingf("%v knows no nodes", n)
 	}
@@ -163,6 +167,10 @@ func (f Features) checkNodes(ctx context.Context, nodes []Node, levels []feature
 }
 
 func (f Features) checkNode(ctx context.Context, n Node, levels []features.Level) error {
+	n, err := f.cluster.discovery.locate(ctx, n)
+	if err != nil {
+		return err
+	}
 	d, err := f.askNode(ctx, n)
 	if err != nil {
 		return err

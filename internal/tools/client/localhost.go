@@ -31,17 +31,33 @@ func LocalhostLeader(leaderID int32, advertised, askedAt string) *problem.Proble
 	}
 }
 
-// leadsCluster reports whether the node at an address is the leader of the cluster that has named it. On this machine,
-// localhost may be a follower, or a controller of another cluster.
-func (d *discovery) leadsCluster(ctx context.Context, leader Node) bool {
-	ctx, stop := d.whileActive(ctx, leader)
-	defer stop()
-	local, err := d.describe(ctx, leader.Address)
-	if err != nil || local.cluster.ClusterID != leader.cluster.ClusterID {
-		return false
+// explainLocalhost returns the problem from LocalhostLeader if it is the reason for err, which is the result of
+// locating the leader. Without an error, localhost may still be a follower of the same cluster.
+func (d *discovery) explainLocalhost(ctx context.Context, leader Node, err error) *problem.Problem {
+	if remote.IsOtherCluster(err) {
+		return nil
 	}
-	_, err = d.connections.to(leader.Address).DescribeQuorum(ctx)
-	// A user may lack the permission for this request, and have that for the next one.
-	isDenied := errors.As(err, new(*remote.Refusal)) && !remote.IsPartitionRefusal(err)
-	return err == nil || isDenied
+	localhost := LocalhostLeader(leader.ID, leader.route(), leader.askedAt())
+	if localhost != nil && err == nil {
+		_, err = d.connections.of(leader).DescribeQuorum(ctx)
+		if !remote.IsPartitionRefusal(err) {
+			return nil
+		}
+	}
+	if expired(ctx) {
+		return nil
+	}
+	return localhost
+}
+
+// misdirected returns why this machine does not reach a leader that the cluster names, if the leader's address is the
+// reason for err. The cluster may then be healthy.
+func misdirected(err error) (why string, is bool) {
+	if localhost, ok := errors.AsType[*localhostError](err); ok {
+		return localhost.text, true
+	}
+	if remote.IsOtherCluster(err) {
+		return "another cluster responds at the leader's advertised address", true
+	}
+	return "", false
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/hostport"
+	"kstorage/internal/tools/remote"
 )
 
 // unknownID is the id of a node that the client knows only by its address.
@@ -18,25 +19,57 @@ type Node struct {
 	ID      int32                         `json:"nodeId"` // or unknownID
 	Address string                        `json:"address"`
 	cluster *kmsg.DescribeClusterResponse // what this node, or the one that named it, said about the cluster
+	member  *remote.Member                // nil: the user has named the address, and not the cluster
 	active  bool                          // it is asked because it is the active controller
 }
 
+// nodeAt returns the node at a bootstrap address.
 func nodeAt(address string) Node { return Node{ID: unknownID, Address: address} }
 
 func (n Node) String() string {
 	if n.ID == unknownID {
 		return n.Address
 	}
-	return fmt.Sprintf("node %d at %s", n.ID, n.Address)
+	return fmt.Sprintf("node %d at %s", n.ID, n.route())
+}
+
+// route returns the address to which the requests for the node go.
+func (n Node) route() string {
+	if n.member == nil {
+		return n.Address
+	}
+	return n.member.Route()
+}
+
+// askedAt returns the bootstrap address whose node has described the cluster.
+func (n Node) askedAt() string {
+	if n.member == nil {
+		return n.Address
+	}
+	return n.member.NamedBy
+}
+
+func sameAddress(a, b Node) bool { return a.Address == b.Address }
+
+// other returns a node of the same cluster, at an address that the cluster has named.
+func (n Node) other(id int32, address string) Node {
+	member := &remote.Member{ID: id, Address: address, ClusterID: n.cluster.ClusterID, NamedBy: n.askedAt()}
+	return Node{ID: id, Address: address, cluster: n.cluster, member: member}
 }
 
 // members returns the brokers, or the controllers, that the node knows.
 func (n Node) members() []Node {
 	var out []Node
 	for _, b := range n.cluster.Brokers {
-		address := hostport.Join(b.Host, b.Port)
-		out = append(out, Node{ID: b.NodeID, Address: address, cluster: n.cluster})
+		out = append(out, n.other(b.NodeID, hostport.Join(b.Host, b.Port)))
 	}
 	slices.SortFunc(out, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
+	asked := normalAddress(n.askedAt())
+	isAdvertised := slices.ContainsFunc(out, func(m Node) bool { return normalAddress(m.Address) == asked })
+	listsControllers := remote.EndpointType(n.cluster.EndpointType) == remote.Controller
+	for _, m := range out {
+		m.member.MayBeNamer = !isAdvertised
+		m.member.Leads = listsControllers && m.ID == n.cluster.ControllerID
+	}
 	return out
 }

@@ -3,11 +3,11 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"kstorage/internal/base/nss"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/election"
 	"kstorage/internal/tools/health"
@@ -156,8 +156,8 @@ func pendingStop(request health.StopRequest, timeout time.Duration) func(*health
 // the survey's.
 func leaderlessStatus(ctx context.Context, c *Cluster, surveyErr error) (*health.Status, error) {
 	status := health.NewStatus(nil, health.Requirements{})
-	if localhost, ok := errors.AsType[*localhostError](surveyErr); ok {
-		status.Reason = localhost.text
+	if why, hasLeader := misdirected(surveyErr); hasLeader {
+		status.Reason = why
 		return status, surveyErr
 	}
 	if !c.options.Controllers { // a broker does not name the controllers
@@ -165,6 +165,9 @@ func leaderlessStatus(ctx context.Context, c *Cluster, surveyErr error) (*health
 	}
 	status.AddCensus(takeCensus(ctx, c))
 	outage := status.Outage
+	if gap := nss.Find(surveyErr); gap != nil && outage.Cause == health.AllSilent { // Kafka may be running well
+		status.Reason = "not checked, because " + gap.Reason()
+	}
 	if outage.Cause == health.AllSilent || outage.Cause == health.LeaderUnusable { // the survey has the exact reason
 		return status, surveyErr
 	}

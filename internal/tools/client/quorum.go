@@ -47,7 +47,7 @@ func mayHaveLeader(err error) bool {
 
 // withoutLeader adds to err which of the registered controllers are down, if any node responds.
 func (q Quorum) withoutLeader(ctx context.Context, err error) error {
-	if errors.As(err, new(*localhostError)) { // there is a leader
+	if _, hasLeader := misdirected(err); hasLeader {
 		return err
 	}
 	ctx, cancel := context.WithDeadline(ctx, q.cluster.deadline)
@@ -63,14 +63,15 @@ func (q Quorum) withoutLeader(ctx context.Context, err error) error {
 		Err:   err,
 	}
 	var silent []string
-	unresolved := false
+	fixName := ""
 	for _, m := range n.members() {
-		dialErr := q.tryConnection(ctx, m.Address)
-		if dialErr != nil {
-			silent = append(silent, remote.ClassifyDial(dialErr).At(m.String()))
+		failure := q.tryConnection(ctx, m)
+		if failure == nil {
+			continue
 		}
-		if errors.As(dialErr, new(*net.DNSError)) {
-			unresolved = true
+		silent = append(silent, failure.At(m.String()))
+		if errors.As(failure, new(*net.DNSError)) {
+			fixName = failure.Fix.Client
 		}
 	}
 	if silent != nil {
@@ -78,20 +79,25 @@ func (q Quorum) withoutLeader(ctx context.Context, err error) error {
 		p.Fix = "start these controllers\n" +
 			"if their disks are lost, run " + shell.Kstorage("check").String() + " on the metadata directories that remain"
 	}
-	if unresolved {
-		p.Fix = remote.FixDNS.Client
+	if fixName != "" {
+		p.Fix = fixName
 	}
 	return p
 }
 
-func (q Quorum) tryConnection(ctx context.Context, address string) error {
+// tryConnection returns a failure if nothing accepts connections at the address of a node, or only another cluster.
+func (q Quorum) tryConnection(ctx context.Context, n Node) *remote.Failure {
 	ctx, cancel := context.WithTimeout(ctx, slowAfter)
 	defer cancel()
-	conn, err := q.cluster.options.Dial(ctx, address)
-	if err == nil {
-		conn.Close()
+	conn, err := q.cluster.options.Dial(ctx, n.Address)
+	if err != nil {
+		return remote.ClassifyDial(err)
 	}
-	return err
+	conn.Close()
+	if _, err := q.cluster.connections.of(n).EndpointType(ctx); remote.IsOtherCluster(err) {
+		return remote.Classify(err)
+	}
+	return nil
 }
 
 // askLeader sends one DescribeQuorum to the leader, or to a broker that forwards it.

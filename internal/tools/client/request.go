@@ -61,7 +61,7 @@ func send[R any](
 ) (R, error) {
 	ctx, stop := d.whileActive(ctx, n)
 	defer stop()
-	response, err := request(ctx, d.connections.to(n.Address))
+	response, err := request(ctx, d.connections.of(n))
 	if err != nil {
 		return response, d.options.explain(n, kind, err)
 	}

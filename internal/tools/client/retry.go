@@ -143,7 +143,7 @@ func fixAfterTimeout(last error) string {
 	case missing != nil:
 		return missing.Fix
 	case errors.As(last, new(*net.DNSError)):
-		return remote.FixDNS.Client
+		return remote.ClassifyDial(last).Fix.Client
 	case isProblem && hasOwnFix(p):
 		return p.Fix
 	}
@@ -154,7 +154,8 @@ func fixAfterTimeout(last error) string {
 func hasOwnFix(p *problem.Problem) bool {
 	request, isRequest := p.Err.(*requestError)
 	isClosed := isRequest && request.kind == bootstrapRequest && request.Cause == remote.Disconnected
-	return isClosed || p.Fix == fixAskController || errors.As(p, new(*localhostError))
+	_, isMisdirected := misdirected(p)
+	return isClosed || p.Fix == fixAskController || isMisdirected
 }
 
 // setFix replaces the advice of all problems in err.

@@ -88,6 +88,8 @@ func (p retryPolicy) limitOfOne(err error) retryLimit {
 		return untilTimeout
 	case !isRequest, isPreMigration(err):
 		return noRetry
+	case request.Cause == remote.OtherCluster: // only an outdated name passes by itself
+		return duringStartup
 	case request.kind == bootstrapRequest && p.mayBeStarting(request.Failure):
 		return duringStartup
 	case request.kind == idempotentRequest && !request.Final:

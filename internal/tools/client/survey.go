@@ -80,8 +80,8 @@ type surveyor struct {
 
 	// These belong to the current attempt.
 	view      *health.View
-	addresses map[int32][]string // at which the client may reach each node of view
-	readTime  time.Duration      // of the reads of the metadata log that have succeeded
+	addresses map[int32][]Node // each node of view, at each address where the client may reach it
+	readTime  time.Duration    // of the reads of the metadata log that have succeeded
 
 	// These outlive an attempt.
 	last       *health.View // the newest complete view
@@ -147,7 +147,7 @@ func (s *surveyor) unseen(format string, args ...any) {
 // survey fills a new view.
 func (s *surveyor) survey(ctx context.Context, first *health.Quorum) error {
 	s.view = &health.View{Watch: health.NewWatch(first), Connection: s.cluster.options.Connection}
-	s.addresses = map[int32][]string{}
+	s.addresses = map[int32][]Node{}
 	s.readTime = 0
 	brief := s.timeFor(health.WatchTime)
 	addressesCtx, cancel := context.WithTimeout(ctx, brief)

@@ -4,11 +4,13 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
 )
@@ -31,7 +33,7 @@ func (s *surveyor) throughBroker(ctx context.Context, asked Node) error {
 			"that has caught up: check the log of that broker, or pass --bootstrap-controller")
 		return nil
 	}
-	connection := s.cluster.connections.count(broker.Address)
+	connection := s.cluster.connections.count(broker.route())
 	if err := s.addBrokers(ctx, broker); err != nil {
 		return err
 	}
@@ -51,7 +53,7 @@ func (s *surveyor) throughBroker(ctx context.Context, asked Node) error {
 		}
 		s.view.Offline = offline
 	}
-	if s.cluster.connections.count(broker.Address) != connection {
+	if s.cluster.connections.count(broker.route()) != connection {
 		return pendingf("the connection to %v broke while it described the cluster", broker)
 	}
 	switch {
@@ -74,35 +76,42 @@ func (s *surveyor) missMetadata(why string) {
 
 // findCaughtUpBroker returns a broker that serves all that was committed when the watch ended. It prefers asked.
 func (s *surveyor) findCaughtUpBroker(ctx context.Context, asked Node) (_ Node, found bool) {
-	if broker, found := s.firstCaughtUp(ctx, []string{asked.Address}); found {
+	if broker, found := s.firstCaughtUp(ctx, []Node{asked}); found {
 		return broker, true
 	}
-	others := slices.Clone(s.cluster.options.Bootstrap)
+	if proxied, err := s.cluster.discovery.behindProxy(ctx, asked); err == nil { // otherwise asked has failed
+		asked = proxied
+	}
+	var others []Node
+	for _, address := range s.cluster.options.Bootstrap {
+		others = append(others, asked.other(unknownID, address))
+	}
 	for _, m := range asked.members() {
 		if s.view.Watch.IsCaughtUp(m.ID) {
-			others = append(others, m.Address)
+			others = append(others, asked.other(unknownID, m.Address))
 		}
 	}
-	slices.Sort(others)
-	others = slices.DeleteFunc(slices.Compact(others), func(address string) bool { return address == asked.Address })
+	slices.SortFunc(others, func(a, b Node) int { return strings.Compare(a.Address, b.Address) })
+	others = slices.CompactFunc(others, sameAddress)
+	others = slices.DeleteFunc(others, func(n Node) bool { return sameAddress(n, asked) })
 	return s.firstCaughtUp(ctx, others)
 }
 
-// firstCaughtUp asks several addresses at once.
-func (s *surveyor) firstCaughtUp(ctx context.Context, addresses []string) (_ Node, found bool) {
+// firstCaughtUp asks several brokers at once.
+func (s *surveyor) firstCaughtUp(ctx context.Context, brokers []Node) (_ Node, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeFor(health.WatchTime))
 	defer cancel()
-	caughtUp := make([]bool, len(addresses))
+	caughtUp := make([]bool, len(brokers))
 	var requests sync.WaitGroup
-	for i, address := range addresses {
+	for i, broker := range brokers {
 		requests.Go(func() {
-			if _, err := s.cluster.discovery.checkEndpointType(ctx, address); err != nil {
+			if _, err := s.cluster.discovery.checkEndpointType(ctx, broker); err != nil {
 				return
 			}
-			if err := s.cluster.discovery.checkForwardsQuorum(ctx, address); err != nil {
+			if err := s.cluster.discovery.checkForwardsQuorum(ctx, broker); err != nil {
 				return // its feature epoch is no offset
 			}
-			applied := s.awaitMetadata(ctx, nodeAt(address), s.view.Watch.Last.HighWatermark)
+			applied := s.awaitMetadata(ctx, broker, s.view.Watch.Last.HighWatermark)
 			caughtUp[i] = applied.IsYes()
 			if caughtUp[i] {
 				cancel()
@@ -114,7 +123,7 @@ func (s *surveyor) firstCaughtUp(ctx context.Context, addresses []string) (_ Nod
 	if first < 0 {
 		return Node{}, false
 	}
-	return nodeAt(addresses[first]), true
+	return brokers[first], true
 }
 
 // awaitMetadata waits until a broker serves the metadata up to an end offset, or ctx ends. The feature epoch in a
@@ -153,11 +162,16 @@ func (s *surveyor) addBrokers(ctx context.Context, broker Node) error {
 		n := s.view.Node(b.NodeID)
 		n.Broker = evidence.Yes()
 		n.Unfenced = evidence.Is(!b.IsFenced)
+		n.BrokerAddress = evidence.Of(hostport.Join(b.Host, b.Port))
 	}
-	for _, m := range (Node{cluster: r}).members() {
-		s.view.Node(m.ID).BrokerAddress = evidence.Of(m.Address)
+	broker.cluster = r
+	broker, err = s.cluster.discovery.behindProxy(ctx, broker)
+	if err != nil {
+		return err
+	}
+	for _, m := range broker.members() {
 		s.view.Node(m.ID).BrokerListeners = []string{m.Address}
-		s.addresses[m.ID] = []string{m.Address}
+		s.addresses[m.ID] = []Node{m}
 	}
 	s.view.HasFencedBrokers = evidence.Is(r.Version >= 2) // KIP-1073
 	if s.view.HasFencedBrokers.IsNo() && s.Registrations && s.Stopping == nil {

@@ -22,7 +22,7 @@ func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 	for _, m := range leader.members() {
 		v.Node(m.ID).Controller = evidence.Yes()
 		v.Node(m.ID).ControllerAddress = evidence.Of(m.Address)
-		s.addresses[m.ID] = []string{m.Address} // on a combined node, the controller has the broker's file too
+		s.addresses[m.ID] = []Node{m} // on a combined node, the controller has the broker's file too
 	}
 	if err := s.readLog(ctx, v.Watch.Last); err != nil {
 		return err
@@ -37,7 +37,7 @@ func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 	case s.logErr != nil:
 		s.missMetadata(unreadable + reasons(s.logErr) + "; try --bootstrap-server")
 	case s.Registrations:
-		s.addImage(s.cluster.reader.Backup().Image)
+		s.addImage(leader, s.cluster.reader.Backup().Image)
 		return nil
 	}
 	// A controller does not list the brokers. To take every other observer for one makes no guard more lenient.
@@ -49,7 +49,7 @@ func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 	return nil
 }
 
-func (s *surveyor) addImage(image *metadata.Image) {
+func (s *surveyor) addImage(leader Node, image *metadata.Image) {
 	v := s.view
 	v.HasAllRegistrations = evidence.Yes()
 	v.HasFencedBrokers = evidence.Yes()
@@ -68,7 +68,7 @@ func (s *surveyor) addImage(image *metadata.Image) {
 		n.Support(c.Features)
 	}
 	for _, b := range image.Brokers() {
-		s.addBroker(b, minISROf(image, config.OfServer, strconv.Itoa(int(b.ID))))
+		s.addBroker(leader, b, minISROf(image, config.OfServer, strconv.Itoa(int(b.ID))))
 	}
 	for _, n := range v.Nodes { // the image has every registration
 		if n.Controller.IsUnknown() {
@@ -91,7 +91,7 @@ func migrationOf(image *metadata.Image) health.Migration {
 	return health.NoMigrationSeen
 }
 
-func (s *surveyor) addBroker(b *metadata.Broker, dynamicMinISR evidence.Value[int]) {
+func (s *surveyor) addBroker(leader Node, b *metadata.Broker, dynamicMinISR evidence.Value[int]) {
 	n := s.view.Node(b.ID)
 	n.Broker = evidence.Yes()
 	n.Unfenced = evidence.Is(!b.Fenced)
@@ -107,9 +107,9 @@ func (s *surveyor) addBroker(b *metadata.Broker, dynamicMinISR evidence.Value[in
 	}
 	switch {
 	case s.AsksBrokers, s.mayHaveRolledBack(n): // the controller of a combined node responds even if its broker does not
-		s.addresses[b.ID] = append(s.usableListeners(b), s.addresses[b.ID]...)
+		s.addresses[b.ID] = append(s.usableListeners(leader, b), s.addresses[b.ID]...)
 	case s.Upgrade && s.upgradeNeedsFile(n):
-		s.addresses[b.ID] = append(s.addresses[b.ID], s.usableListeners(b)...)
+		s.addresses[b.ID] = append(s.addresses[b.ID], s.usableListeners(leader, b)...)
 	}
 }
 
@@ -149,7 +149,7 @@ func partitionsOf(image *metadata.Image) iter.Seq[*health.Partition] {
 
 // usableListeners returns the addresses of a broker that have the security protocol of this client. So credentials
 // that are meant for TLS never go over a connection without it.
-func (s *surveyor) usableListeners(b *metadata.Broker) (addresses []string) {
+func (s *surveyor) usableListeners(leader Node, b *metadata.Broker) (listeners []Node) {
 	const ( // the bits of Kafka's ids of the security protocols
 		ssl  = 1
 		sasl = 2
@@ -163,8 +163,8 @@ func (s *surveyor) usableListeners(b *metadata.Broker) (addresses []string) {
 	}
 	for _, e := range b.Endpoints {
 		if e.SecurityProtocol == protocol {
-			addresses = append(addresses, hostport.Join(e.Host, e.Port))
+			listeners = append(listeners, leader.other(b.ID, hostport.Join(e.Host, e.Port)))
 		}
 	}
-	return slices.Compact(addresses)
+	return slices.CompactFunc(listeners, sameAddress)
 }

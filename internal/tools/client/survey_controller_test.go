@@ -29,7 +29,7 @@ func TestImageGivesEachMinimumToItsResource(t *testing.T) {
 		}
 	}
 	s := surveyor{view: &health.View{Nodes: map[int32]*health.Node{}}}
-	s.addImage(image)
+	s.addImage(Node{cluster: clusterOf(1)}, image)
 	for name, test := range map[string]struct {
 		got  evidence.Value[int]
 		want int

@@ -93,7 +93,7 @@ func (s *surveyor) askStoredTopics(ctx context.Context) ([]string, error) {
 	for _, id := range slices.Sorted(maps.Keys(s.addresses)) {
 		matters := s.Stopping == nil || *s.Stopping == id
 		if matters && s.view.Node(id).Unfenced.IsYes() { // a fenced broker leads nothing, and is unhealthy anyway
-			brokers = append(brokers, Node{ID: id, Address: s.addresses[id][0]})
+			brokers = append(brokers, s.addresses[id][0])
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout))
@@ -115,7 +115,7 @@ func (s *surveyor) askStoredTopics(ctx context.Context) ([]string, error) {
 
 func (s *surveyor) askLogDirs(ctx context.Context, broker Node) (topics []string, err error) {
 	// A connection of its own: a timeout must not break the one on which a broker has shown that it has caught up.
-	client := s.cluster.connections.open(broker.Address)
+	client := s.cluster.connections.open(broker)
 	defer client.Close()
 	r, err := remote.Query[*kmsg.DescribeLogDirsResponse](ctx, client, kmsg.NewPtrDescribeLogDirsRequest())
 	if err != nil {

@@ -16,28 +16,32 @@ import (
 // This file finds an address that leads to one particular broker. A response about logs does not name its sender, and
 // brokers may all advertise one address, such as localhost or a load balancer.
 
-// findBrokerAddress returns the first address that only this unfenced broker has, and at which a broker responds.
-func (s *surveyor) findBrokerAddress(ctx context.Context, id int32) (string, error) {
+// findBroker returns an unfenced broker at the first address that only it has, and at which a broker responds.
+func (s *surveyor) findBroker(ctx context.Context, id int32) (Node, error) {
 	addresses := s.addresses[id]
 	var failures []string
-	for _, address := range addresses {
-		if owners := s.advertisersOf(address); len(owners) > 1 {
-			failures = append(failures, fmt.Sprintf("%s share the address %s", problem.Named("broker", owners), address))
+	for _, n := range addresses {
+		if owners := s.advertisersOf(n.Address); len(owners) > 1 {
+			failures = append(failures, fmt.Sprintf("%s share the address %s", problem.Named("broker", owners), n.Address))
 			continue
 		}
 		share, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout)/time.Duration(len(addresses)))
-		endpointType, err := s.cluster.connections.to(address).EndpointType(share)
+		var endpointType remote.EndpointType
+		n, err := s.cluster.discovery.locate(share, n)
+		if err == nil {
+			endpointType, err = s.cluster.connections.of(n).EndpointType(share)
+		}
 		cancel()
 		if err != nil {
-			failures = append(failures, remote.Classify(err).At(address))
+			failures = append(failures, remote.Classify(err).At(n.Address))
 		} else if endpointType == remote.Broker {
-			return address, nil
+			return n, nil
 		}
 	}
 	if failures == nil {
-		return "", errors.New("it has no listener with the security.protocol of this client")
+		return Node{}, errors.New("it has no listener with the security.protocol of this client")
 	}
-	return "", errors.New(strings.Join(failures, "; "))
+	return Node{}, errors.New(strings.Join(failures, "; "))
 }
 
 // advertisersOf returns the unfenced brokers that have an address, in order. A fenced one does not count, because a

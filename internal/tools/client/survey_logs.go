@@ -17,7 +17,7 @@ import (
 // brokerLogs is the replicas of offline partitions that one running broker has.
 type brokerLogs struct {
 	id       int32
-	address  string // "" until the broker has responded
+	node     Node // zero until the broker has responded
 	replicas []offlineReplica
 	older    map[int32][]olderReplica // by their brokers, because a request can name a partition only once
 }
@@ -78,7 +78,7 @@ func (s *surveyor) addLogs(ctx context.Context) {
 		}
 	}
 	for id, replicas := range contested {
-		requests.Go(func() { s.askEpochs(ctx, brokers[id].address, replicas) })
+		requests.Go(func() { s.askEpochs(ctx, brokers[id].node, replicas) })
 	}
 	requests.Wait()
 
@@ -88,7 +88,7 @@ func (s *surveyor) addLogs(ctx context.Context) {
 	for _, b := range brokers {
 		requests.Go(func() {
 			for _, id := range slices.Sorted(maps.Keys(b.older)) {
-				s.askPrefixes(ctx, b.address, b.older[id])
+				s.askPrefixes(ctx, b.node, b.older[id])
 			}
 		})
 	}
@@ -123,7 +123,7 @@ func (s *surveyor) runningReplicas() map[int32]*brokerLogs {
 
 func (s *surveyor) askOffsets(ctx context.Context, b *brokerLogs) {
 	var err error
-	b.address, err = s.findBrokerAddress(ctx, b.id)
+	b.node, err = s.findBroker(ctx, b.id)
 	if err != nil {
 		missLogs(b.replicas, err)
 		return
@@ -132,9 +132,9 @@ func (s *surveyor) askOffsets(ctx context.Context, b *brokerLogs) {
 	for _, r := range b.replicas {
 		names = append(names, r.name())
 	}
-	offsets, err := s.cluster.connections.to(b.address).LogOffsets(ctx, names)
+	offsets, err := s.cluster.connections.of(b.node).LogOffsets(ctx, names)
 	if err != nil {
-		missLogs(b.replicas, errors.New(remote.Classify(err).At(b.address)))
+		missLogs(b.replicas, errors.New(remote.Classify(err).At(b.node.route())))
 		return
 	}
 	for i, r := range b.replicas {
@@ -169,15 +169,15 @@ func refusedLog(refusal error) evidence.Value[election.Log] {
 	return evidence.Missing[election.Log]("%v", refusal)
 }
 
-func (s *surveyor) askEpochs(ctx context.Context, address string, replicas []offlineReplica) {
+func (s *surveyor) askEpochs(ctx context.Context, broker Node, replicas []offlineReplica) {
 	var ends []remote.LogEnd
 	for _, r := range replicas {
 		ends = append(ends, r.end())
 	}
-	epochs, err := s.cluster.connections.to(address).LastEpochs(ctx, ends)
+	epochs, err := s.cluster.connections.of(broker).LastEpochs(ctx, ends)
 	if err != nil {
-		s.disconnectIfThrottled(address, err)
-		missLogs(replicas, errors.New(remote.Classify(err).At(address)))
+		s.disconnectIfThrottled(broker, err)
+		missLogs(replicas, errors.New(remote.Classify(err).At(broker.route())))
 		return
 	}
 	for i, r := range replicas {
@@ -191,17 +191,17 @@ func (s *surveyor) askEpochs(ctx context.Context, address string, replicas []off
 	}
 }
 
-func (s *surveyor) askPrefixes(ctx context.Context, address string, replicas []olderReplica) {
+func (s *surveyor) askPrefixes(ctx context.Context, broker Node, replicas []olderReplica) {
 	var logs []remote.OlderLog
 	for _, r := range replicas {
 		log, _ := r.Log.Get()
 		logs = append(logs, remote.OlderLog{Own: r.best.end(), EndOffset: log.EndOffset, LastEpoch: log.LastEpoch})
 	}
-	facts, err := s.cluster.connections.to(address).HasPrefixes(ctx, logs)
-	s.disconnectIfThrottled(address, err)
+	facts, err := s.cluster.connections.of(broker).HasPrefixes(ctx, logs)
+	s.disconnectIfThrottled(broker, err)
 	for i, r := range replicas {
 		if err != nil {
-			r.IsPrefix = evidence.Unknown("%s", remote.Classify(err).At(address))
+			r.IsPrefix = evidence.Unknown("%s", remote.Classify(err).At(broker.route()))
 		} else {
 			r.IsPrefix = facts[i]
 		}
@@ -209,9 +209,9 @@ func (s *surveyor) askPrefixes(ctx context.Context, address string, replicas []o
 }
 
 // disconnectIfThrottled keeps later requests, to which the quota does not apply, from waiting behind a Fetch.
-func (s *surveyor) disconnectIfThrottled(address string, err error) {
+func (s *surveyor) disconnectIfThrottled(broker Node, err error) {
 	if errors.Is(err, remote.ErrThrottled) {
-		s.cluster.connections.disconnect(address)
+		s.cluster.connections.disconnect(broker.route())
 	}
 }
 

@@ -153,10 +153,10 @@ func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
 	addresses := s.addresses[id]
 	withSettings := s.needsSettings(id)
 	r.configs = evidence.Missing[configs]("it has no listener with the security.protocol of this client")
-	for i, address := range addresses {
+	for i, n := range addresses {
 		deadline, _ := ctx.Deadline()
 		share, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(len(addresses)-i))
-		s.askNodeAt(share, Node{ID: id, Address: address}, &r)
+		s.askNodeAt(share, n, &r)
 		cancel()
 		isComplete := !r.configs.IsUnknown() || (r.asBroker && !withSettings)
 		if isComplete {
@@ -168,7 +168,11 @@ func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
 
 // askNodeAt adds to r what the node reports at one address.
 func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
-	d, err := s.cluster.Features().askNode(ctx, n)
+	var d Description
+	n, err := s.locate(ctx, n)
+	if err == nil {
+		d, err = s.cluster.Features().askNode(ctx, n)
+	}
 	if err != nil {
 		r.configs = evidence.Missing[configs]("%s", reasons(err))
 		if !remote.Classify(err).IsOutOfReach() {
@@ -177,7 +181,7 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
 		return
 	}
 	r.ranges = evidence.Of(d.Ranges)
-	client := s.cluster.connections.to(n.Address)
+	client := s.cluster.connections.of(n)
 	endpointType, _ := client.EndpointType(ctx)
 	isBroker := endpointType == remote.Broker
 	if isBroker {
@@ -194,6 +198,16 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
 	if s.needsSettings(n.ID) {
 		r.configs = s.askConfigs(ctx, n)
 	}
+}
+
+// locate finds a node also at the bootstrap address, unless a verdict depends on whether brokers respond. A response
+// through a tunnel does not show that clients reach the broker.
+func (s *surveyor) locate(ctx context.Context, n Node) (Node, error) {
+	judgesResponse := !s.cluster.options.Controllers && s.AsksBrokers
+	if judgesResponse {
+		return n, nil
+	}
+	return s.cluster.discovery.locate(ctx, n)
 }
 
 func (s *surveyor) askConfigs(ctx context.Context, n Node) evidence.Value[configs] {

@@ -26,10 +26,11 @@ func (s *surveyor) probeVoters(ctx context.Context, asked Node) error {
 	for i := range probes {
 		requests.Go(func() {
 			p := &probes[i]
+			voter := asked.other(p.NodeID, p.Address)
 			if p.Listener == ownListener {
-				p.Outcome, p.Reason = s.probe(limited, p.Address, remote.SecuredBy(s.cluster.options.Settings.Security))
+				p.Outcome, p.Reason = s.probe(limited, voter, remote.SecuredBy(s.cluster.options.Settings.Security))
 			} else {
-				p.Outcome, p.Reason = s.probeWithoutCredentials(limited, p.Address)
+				p.Outcome, p.Reason = s.probeWithoutCredentials(limited, voter)
 			}
 		})
 	}
@@ -91,12 +92,15 @@ func samePort(a, b string) bool {
 // probeWithoutCredentials probes a listener that the settings of this client are not meant for. A node responds to
 // ApiVersions before SASL, so no password is sent. Plain text goes first: a listener without TLS would take a TLS
 // handshake for a request of 369 MB.
-func (s *surveyor) probeWithoutCredentials(ctx context.Context, address string) (health.Outcome, string) {
-	outcome, reason := s.probe(ctx, address, nil)
+func (s *surveyor) probeWithoutCredentials(ctx context.Context, voter Node) (health.Outcome, string) {
+	if s.cluster.options.Settings.Security.Mechanism() != nil {
+		voter.member = nil // before SASL, a node takes a request for its cluster id for a failed authentication
+	}
+	outcome, reason := s.probe(ctx, voter, nil)
 	if outcome != health.Rejected || s.cluster.options.Settings.Security.TLS("") == nil {
 		return outcome, reason
 	}
-	if withTLS, reason := s.probe(ctx, address, s.withTLS); withTLS >= health.Rejected {
+	if withTLS, reason := s.probe(ctx, voter, s.withTLS); withTLS >= health.Rejected {
 		return withTLS, reason
 	}
 	return outcome, reason
@@ -120,9 +124,7 @@ func (s *surveyor) withTLS(_ wire.Self, dial wire.DialFunc) wire.DialFunc {
 }
 
 // probe makes a new connection, because an old one may have outlived the listener.
-func (s *surveyor) probe(
-	ctx context.Context, address string, secure remote.SecureFunc,
-) (_ health.Outcome, reason string) {
+func (s *surveyor) probe(ctx context.Context, voter Node, secure remote.SecureFunc) (_ health.Outcome, reason string) {
 	var dialErr error = context.DeadlineExceeded // if ctx ends before the client dials
 	o := s.cluster.connections.remoteOptions()
 	o.Secure = secure
@@ -130,13 +132,16 @@ func (s *surveyor) probe(
 		conn, dialErr = s.cluster.options.Dial(ctx, to)
 		return conn, dialErr
 	}
-	client := remote.NewClient(address, o)
+	client := remote.NewClient(voter.Address, o)
 	defer client.Close()
 	endpointType, err := client.EndpointType(ctx)
 	switch {
 	case dialErr != nil:
 		return dialOutcome(remote.ClassifyDial(dialErr))
 	case endpointType == remote.Controller:
+		if _, err := voter.guard(client).EndpointType(ctx); remote.IsOtherCluster(err) {
+			return health.Refused, remote.Classify(err).Reason
+		}
 		return health.Responded, ""
 	case endpointType == remote.Broker:
 		return health.Rejected, "a broker listens there"

@@ -21,8 +21,8 @@ const fixPreMigration = "the controllers wait for the metadata from ZooKeeper: f
 
 // checkForwardsQuorum returns errZooKeeper for a broker that uses ZooKeeper. During a migration, another bootstrap
 // address may lead to a broker that does not.
-func (d *discovery) checkForwardsQuorum(ctx context.Context, address string) error {
-	usesZooKeeper, err := d.connections.to(address).UsesZooKeeper(ctx)
+func (d *discovery) checkForwardsQuorum(ctx context.Context, n Node) error {
+	usesZooKeeper, err := d.connections.of(n).UsesZooKeeper(ctx)
 	if usesZooKeeper {
 		return errZooKeeper
 	}

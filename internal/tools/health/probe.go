@@ -23,7 +23,7 @@ type Outcome int
 // The outcomes of a Probe.
 const (
 	NoConnection Outcome = iota // a timeout, an unknown name, or no route
-	Refused                     // nothing listens at the address
+	Refused                     // nothing listens at the address, or only another cluster
 	NoResponse                  // the connection was accepted, and the handshake timed out
 	Rejected                    // the connection was accepted, and the handshake failed
 	Responded                   // a controller has responded

@@ -21,6 +21,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/hostport"
+	"kstorage/internal/base/nss"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/errorcode"
@@ -122,10 +123,16 @@ func bind(o Options, name string) (net.Listener, error) {
 	if failed, ok := err.(*net.OpError); ok {
 		cause = failed.Err // without the address
 	}
+	reason := disk.Reason(cause)
+	fix := "run the command on the node itself, while its server is stopped"
+	if gap := nss.Find(err); gap != nil {
+		reason = gap.Reason()
+		fix = gap.Fix()
+	}
 	return nil, &problem.Problem{
-		What:  fmt.Sprintf("cannot listen on %s: %s", address, disk.Reason(cause)),
+		What:  fmt.Sprintf("cannot listen on %s: %s", address, reason),
 		Where: "listeners: " + name,
-		Fix:   "run the command on the node itself, while its server is stopped",
+		Fix:   fix,
 		Err:   err,
 	}
 }

@@ -18,18 +18,20 @@ const describeTimeout = 3 * time.Second
 var errWaitsUnderAuto = errors.New("its controller has not started, because --auto waits for the others")
 
 // DescribeVoter is the Describe of check, which has no credentials.
-func DescribeVoter(address string) (*health.Quorum, error) {
-	if err := Connect(context.Background(), wire.Dial, address).Err; err != nil {
+func DescribeVoter(voter remote.Member) (*health.Quorum, error) {
+	if err := Connect(context.Background(), wire.Dial, voter.Address).Err; err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), describeTimeout)
 	defer cancel()
-	client := remote.NewClient(address, remote.Options{Self: wire.Self{ClientID: "kstorage"}})
+	client := remote.NewClient(voter.Address, remote.Options{Self: wire.Self{ClientID: "kstorage"}})
 	defer client.Close()
-	q, err := client.DescribeQuorum(ctx)
+	q, err := client.As(voter).DescribeQuorum(ctx)
 	switch {
 	case err == nil:
 		return q, nil
+	case remote.IsOtherCluster(err):
+		return nil, remote.Classify(err)
 	case errors.Is(err, kerr.NotLeaderForPartition):
 		return nil, nil
 	case remote.Classify(err).Cause == remote.Refused:

@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
 )
 
 // TestFindings prepares a directory for each finding. Each has its sentence, and reading changes no file.
@@ -178,8 +179,8 @@ func TestUnreachableVoters(t *testing.T) {
 	two := bootstrapped(t).store(d, 2)
 	ahead := bootstrapped(t).topic(8).store(d, 4)
 	silent := func(addresses ...string) Describe {
-		return func(address string) (*health.Quorum, error) {
-			if strings.Contains(strings.Join(addresses, " "), address) {
+		return func(voter remote.Member) (*health.Quorum, error) {
+			if strings.Contains(strings.Join(addresses, " "), voter.Address) {
 				return nil, errors.New("connection refused")
 			}
 			return nil, ErrUndescribed
@@ -221,8 +222,8 @@ func TestLeaderOfSecuredVoters(t *testing.T) {
 		unknown         bool
 		problems        int
 	}{{"", "", false, 1}, {"c2:9093", "", true, 0}, {"c2:9093", "c3:9093", false, 0}} {
-		s := Compare(copies, func(address string) (*health.Quorum, error) {
-			switch address {
+		s := Compare(copies, func(voter remote.Member) (*health.Quorum, error) {
+			switch voter.Address {
 			case test.secured:
 				return nil, ErrUndescribed
 			case test.leader:

@@ -13,10 +13,11 @@ import (
 	"kstorage/internal/base/shell"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
 )
 
-// Describe sends DescribeQuorum to an address. It returns nil, nil if the node there is not the leader.
-type Describe func(address string) (*health.Quorum, error)
+// Describe sends DescribeQuorum to an address of a voter. It returns nil, nil if the node there is not the leader.
+type Describe func(voter remote.Member) (*health.Quorum, error)
 
 // ErrUndescribed is the error of Describe for a node that accepts connections, but does not say whether it leads.
 var ErrUndescribed = errors.New("no response to DescribeQuorum")
@@ -35,7 +36,9 @@ const (
 func (s *Survey) askVoter(v storedlog.Voter, describe Describe) (state voterState, failures []string) {
 	state = voterMayLead
 	for _, address := range v.Addresses {
-		q, err := describe(address)
+		q, err := describe(remote.Member{
+			ID: v.NodeID, Address: address, ClusterID: s.furthest().ClusterID, NamedBy: s.furthest().Path,
+		})
 		switch {
 		case errors.Is(err, ErrUndescribed):
 			continue

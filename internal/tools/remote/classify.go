@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/base/nss"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security/certpath"
 )
@@ -23,8 +24,8 @@ const fixNodeSecurity = "check that all nodes have the same TLS and SASL setting
 
 const fixSilentHost = "check that the host is up, and that no firewall blocks the port"
 
-// FixDNS is the way out if a name does not resolve.
-var FixDNS = Fix{
+// fixDNS is the way out if a name does not resolve.
+var fixDNS = Fix{
 	Client: "check the host name and the DNS server",
 	Node:   "check the host name; it must resolve before its node is ready",
 }
@@ -151,11 +152,11 @@ func ClassifyDial(err error) *Failure {
 	case isDNS && dns.IsNotFound:
 		f.Cause = UnknownName
 		f.Reason = "no such host"
-		f.Fix = FixDNS
+		f.Fix = fixDNS
 	case isDNS:
 		f.Cause = DNSFailure
 		f.Reason = "the DNS server does not resolve the name"
-		f.Fix = FixDNS
+		f.Fix = fixDNS
 	case code == syscall.ECONNREFUSED:
 		f.Cause = ConnectionRefused
 		f.Reason = "connection refused"
@@ -170,6 +171,10 @@ func ClassifyDial(err error) *Failure {
 		f.Cause = HostSilent
 		f.Reason = "no connection in time"
 		f.Fix.Client = fixSilentHost
+	}
+	if gap := nss.Find(err); gap != nil {
+		f.Reason = gap.Reason()
+		f.Fix = forBoth(gap.Fix())
 	}
 	return f
 }

@@ -45,13 +45,20 @@ type Client struct {
 	address string
 	options Options
 	wire    *wire.Client
+	peer    *peer
+	member  *Member // see As; nil: any node at the address will do
 
-	reportQuota sync.Once
+	reportQuota *sync.Once
 }
 
 // NewClient returns a client of the node at host:port. Its first request connects.
 func NewClient(address string, o Options) *Client {
-	return &Client{address: address, options: o, wire: wire.NewClient(address, o.Self, o.connect)}
+	c := &Client{address: address, options: o, peer: new(peer), reportQuota: new(sync.Once)}
+	c.wire = wire.NewClient(address, o.Self, func(ctx context.Context, address string) (net.Conn, error) {
+		c.peer.beginConnection()
+		return o.connect(ctx, address)
+	})
+	return c
 }
 
 // connect classifies its errors as they occur, because the same cause means something else on an open connection.
@@ -84,9 +91,32 @@ func (c *Client) Close() { c.wire.Close() }
 
 // Do sends a request in the newest version that both sides support. It does not check the error codes of the response.
 func (c *Client) Do(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+	return c.call(ctx, q.Key(), q.MaxVersion(), func(version int16) (kmsg.Request, error) {
+		q.SetVersion(version)
+		return q, nil
+	})
+}
+
+// call sends the request that build returns for the newest version, up to newest, that the node supports.
+func (c *Client) call(
+	ctx context.Context, key, newest int16, build func(version int16) (kmsg.Request, error),
+) (kmsg.Response, error) {
+	var checked connectionNumber
+	if c.member != nil {
+		var err error
+		checked, err = c.checkMember(ctx)
+		if err != nil {
+			return nil, err
+		}
+	}
 	ctx, done := c.limit(ctx)
 	defer done()
-	return c.wire.Do(ctx, q)
+	return c.wire.Call(ctx, key, newest, func(version int16) (kmsg.Request, error) {
+		if now, _ := c.peer.current(); c.member != nil && now != checked {
+			return nil, errReconnected
+		}
+		return build(version)
+	})
 }
 
 // Query is Do for a response with a top-level error code, which it returns as a *Refusal.
@@ -104,6 +134,11 @@ func Query[R kmsg.Response](ctx context.Context, c *Client, q kmsg.Request) (R, 
 
 // Version returns the newest version of an API that both sides support.
 func (c *Client) Version(ctx context.Context, key kmsg.Key) (int16, error) {
+	if c.member != nil {
+		if _, err := c.checkMember(ctx); err != nil {
+			return 0, err
+		}
+	}
 	ctx, done := c.limit(ctx)
 	defer done()
 	return c.wire.Version(ctx, key.Int16())

@@ -29,6 +29,9 @@ const (
 	SASLFailure
 	NoCredential // this machine gets no Kerberos ticket or OAuth token, which says nothing about the node
 
+	// The address of a Member leads to another cluster.
+	OtherCluster
+
 	// The request has no usable response.
 	Disconnected
 	TimedOut

@@ -51,7 +51,12 @@ func (c *Client) UsesZooKeeper(ctx context.Context) (bool, error) {
 func (c *Client) DescribeCluster(ctx context.Context, t EndpointType) (*kmsg.DescribeClusterResponse, error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.EndpointType = int8(t)
-	return Query[*kmsg.DescribeClusterResponse](ctx, c, q)
+	connection, _ := c.peer.current()
+	r, err := Query[*kmsg.DescribeClusterResponse](ctx, c, q)
+	if err == nil {
+		c.peer.note(connection, func(shown *identity) { shown.clusterID = r.ClusterID })
+	}
+	return r, err
 }
 
 // errNoPartition is the error for a response to DescribeQuorum that is about another partition, or none.
@@ -76,18 +81,10 @@ func (c *Client) DescribeQuorum(ctx context.Context) (*health.Quorum, error) {
 
 // SendRaft sends a request of the consensus core.
 func (c *Client) SendRaft(ctx context.Context, r raft.Request) (kmsg.Response, error) {
-	return c.call(ctx, raftrpc.Key(r), func(version int16) (kmsg.Request, error) {
+	key := raftrpc.Key(r)
+	return c.call(ctx, key.Int16(), key.Request().MaxVersion(), func(version int16) (kmsg.Request, error) {
 		return raftrpc.EncodeRequest(r, version)
 	})
-}
-
-// call sends the request that build returns for the newest version that both sides support.
-func (c *Client) call(
-	ctx context.Context, key kmsg.Key, build func(version int16) (kmsg.Request, error),
-) (kmsg.Response, error) {
-	ctx, done := c.limit(ctx)
-	defer done()
-	return c.wire.Call(ctx, key.Int16(), key.Request().MaxVersion(), build)
 }
 
 // Probed is the response to a probe. Exactly one of its fields is set.
@@ -100,7 +97,8 @@ type Probed struct {
 // and changes the state of no controller. clusterID may be nil.
 func (c *Client) Probe(ctx context.Context, own rendezvous.Status, clusterID *string) (Probed, error) {
 	fetch := &raft.FetchRequest{ClusterID: clusterID, Replica: noReplica, HighWatermark: raft.NoHighWatermark}
-	response, err := c.call(ctx, kmsg.Fetch, func(version int16) (kmsg.Request, error) {
+	newest := kmsg.Fetch.Request().MaxVersion()
+	response, err := c.call(ctx, kmsg.Fetch.Int16(), newest, func(version int16) (kmsg.Request, error) {
 		q, err := raftrpc.EncodeRequest(fetch, version)
 		if err != nil {
 			return nil, err

@@ -1,0 +1,82 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/hostport"
+	"kstorage/internal/base/nss"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+)
+
+// lookupTimeout is how long a dry run waits for the DNS.
+const lookupTimeout = 5 * time.Second
+
+// CheckNames resolves the hosts that a start needs. The host of a listener must resolve. That of another controller may
+// begin to resolve when its node starts, so it causes a warning only if Kafka may resolve it and this program cannot.
+func CheckNames(ctx context.Context, c *config.Config, controllers []string) (warnings []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	listenerErrs := make([]error, len(c.Listeners))
+	gaps := make([]*nss.Gap, len(controllers))
+	var lookups sync.WaitGroup
+	for i, l := range c.Listeners {
+		lookups.Go(func() {
+			address := hostport.Join(l.Host, l.Port)
+			if err := Resolve(ctx, address); err != nil {
+				listenerErrs[i] = cannotListen(l.Name, address, err)
+			}
+		})
+	}
+	for i, address := range controllers {
+		lookups.Go(func() { gaps[i] = nss.Find(Resolve(ctx, address)) })
+	}
+	lookups.Wait()
+	for i, gap := range gaps {
+		if gap != nil {
+			warnings = append(warnings, fmt.Sprintf("the node cannot reach the controller at %s: %s; %s",
+				controllers[i], gap.Reason(), gap.Fix()))
+		}
+	}
+	return warnings, errors.Join(listenerErrs...)
+}
+
+// Resolve returns an error if host:port has a host that does not resolve.
+func Resolve(ctx context.Context, address string) error {
+	host, _, _ := net.SplitHostPort(address)
+	if host == "" {
+		return nil
+	}
+	_, err := net.DefaultResolver.LookupHost(ctx, host)
+	return err
+}
+
+// cannotListen explains why the node cannot bind the address of a listener.
+func cannotListen(listener, address string, err error) error {
+	cause := err
+	if failed, ok := errors.AsType[*net.OpError](err); ok {
+		cause = failed.Err // without the address
+	}
+	reason := disk.Reason(cause)
+	fix := "set listeners to an address of this host and a port that this user may open"
+	if errors.Is(err, syscall.EADDRINUSE) {
+		fix = "stop the process that uses this port (ss -ltnp shows it), or set listeners to another port"
+	}
+	if gap := nss.Find(err); gap != nil {
+		reason = gap.Reason()
+		fix = gap.Fix()
+	}
+	return &problem.Problem{
+		What:  fmt.Sprintf("cannot listen on %s: %s", address, reason),
+		Where: "listeners: " + listener,
+		Fix:   fix,
+		Err:   err,
+	}
+}

@@ -1,0 +1,166 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/remote"
+)
+
+// This file finds the nodes at the addresses that a cluster names. remote.Member has the rule for trusting them.
+
+// named returns the node with this id, or for AnyNode the responsible one.
+func (d *discovery) named(ctx context.Context, id int32) (Node, error) {
+	if id == AnyNode {
+		return d.responsible(ctx)
+	}
+	n, err := d.find(ctx)
+	if err != nil {
+		return Node{}, err
+	}
+	n, err = d.behindProxy(ctx, n)
+	if err != nil {
+		return Node{}, err
+	}
+	var known []string
+	for _, m := range n.members() {
+		if m.ID == id {
+			return d.locate(ctx, m)
+		}
+		known = append(known, fmt.Sprintf("%d at %s", m.ID, m.Address))
+	}
+	kind := "brokers"
+	if d.options.Controllers {
+		kind = "controllers"
+	}
+	unknown := &problem.Problem{
+		What:  fmt.Sprintf("there is no node %d", id),
+		Where: fmt.Sprintf("the %s that %v knows: %s", kind, n, strings.Join(known, ", ")),
+	}
+	return Node{}, absentError{unknown}
+}
+
+// responsible returns the node that takes requests for the cluster: the active controller, or a broker, which forwards
+// them to it.
+func (d *discovery) responsible(ctx context.Context) (Node, error) {
+	n, err := d.find(ctx)
+	if err != nil || !d.options.Controllers {
+		return n, err
+	}
+	leaderID := n.cluster.ControllerID
+	for _, m := range n.members() {
+		if m.ID == leaderID {
+			m.active = true
+			return d.reach(ctx, m)
+		}
+	}
+	if leaderID >= 0 { // the controller has not registered yet
+		return Node{}, pendingf("%v does not know the address of the active controller, node %d", n, leaderID)
+	}
+	return Node{}, pendingf("%v knows no active controller", n)
+}
+
+// reach connects to the active controller. If that fails, no change has been sent.
+func (d *discovery) reach(ctx context.Context, leader Node) (Node, error) {
+	ctx, stop := d.whileActive(ctx, leader)
+	defer stop()
+	leader, err := d.locate(ctx, leader)
+	if d.mayLackUser(err) {
+		return leader, d.awaitUser(err)
+	}
+	if localhost := d.explainLocalhost(ctx, leader, err); localhost != nil {
+		return leader, localhost
+	}
+	return leader, err
+}
+
+// locate returns a node with the route at which it responds. That is the bootstrap address, if it is a tunnel to the
+// node. It is safe for concurrent use.
+func (d *discovery) locate(ctx context.Context, n Node) (Node, error) {
+	member, err := remote.Locate(ctx, *n.member, d.connections.to)
+	n.member = &member
+	if remote.IsOtherCluster(err) { // the next attempt resolves the name again
+		d.connections.disconnect(n.Address)
+	}
+	if err != nil {
+		return n, d.options.explain(n, idempotentRequest, err)
+	}
+	return n, nil
+}
+
+// behindProxy returns n with the addresses of the brokers that it gives to clients. A proxy such as kafka-proxy puts
+// its own addresses into Metadata, but not into DescribeCluster. Metadata has no fenced brokers, so they keep theirs.
+func (d *discovery) behindProxy(ctx context.Context, n Node) (Node, error) {
+	if d.options.Controllers {
+		return n, nil
+	}
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics = []kmsg.MetadataRequestTopic{} // nil would ask for all
+	r, err := send(ctx, d, n, idempotentRequest,
+		func(ctx context.Context, client *remote.Client) (*kmsg.MetadataResponse, error) {
+			return remote.Query[*kmsg.MetadataResponse](ctx, client, q)
+		})
+	if err != nil {
+		return n, err
+	}
+	inMetadata := map[int32]kmsg.MetadataResponseBroker{}
+	for _, b := range r.Brokers {
+		inMetadata[b.NodeID] = b
+	}
+	cluster := *n.cluster
+	cluster.Brokers = slices.Clone(cluster.Brokers)
+	for i, b := range cluster.Brokers {
+		if preferred, isListed := inMetadata[b.NodeID]; isListed {
+			cluster.Brokers[i].Host = preferred.Host
+			cluster.Brokers[i].Port = preferred.Port
+		}
+	}
+	n.cluster = &cluster
+	return n, nil
+}
+
+// whileActive returns a context that ends when another controller has replaced n, if n is the active one. A frozen
+// leader keeps its connections open.
+func (d *discovery) whileActive(ctx context.Context, n Node) (_ context.Context, stop func()) {
+	if !n.active {
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watchers sync.WaitGroup
+	for _, m := range n.members() {
+		if m.ID == n.ID {
+			continue
+		}
+		watchers.Go(func() {
+			if d.awaitActive(ctx, m) {
+				cancel(&remote.Failure{Reason: fmt.Sprintf("no response, and %v has become the active controller", m)})
+			}
+		})
+	}
+	return ctx, func() {
+		cancel(nil)
+		watchers.Wait()
+	}
+}
+
+// awaitActive waits until a controller leads. It returns false if ctx ends first. DescribeCluster would not do: in that
+// response, a leader that has resigned still names itself.
+func (d *discovery) awaitActive(ctx context.Context, n Node) bool {
+	client := d.connections.open(n)
+	defer client.Close()
+	pause := slowAfter
+	for wire.Sleep(ctx, pause) {
+		if _, err := client.DescribeQuorum(ctx); err == nil {
+			return true
+		}
+		pause = slowAfter / 4
+	}
+	return false
+}

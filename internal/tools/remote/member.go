@@ -1,0 +1,78 @@
+package remote
+
+import (
+	"context"
+	"time"
+
+	"kstorage/internal/kraft/wire"
+)
+
+// Member is a node at an address that its cluster has named. On this machine, that address may lead to another cluster:
+// a cluster behind a tunnel often advertises localhost:9093, and so does a local one. So a command sends its requests
+// for a Member through Client.As, which first sees the cluster's id on the same connection.
+type Member struct {
+	ID        int32
+	Address   string // as the cluster advertises it
+	ClusterID string // "": the cluster has none yet, so nothing is checked
+	NamedBy   string // the address, or the directory, from which the command has Address and ClusterID
+
+	Leads      bool // the cluster names it as the active controller
+	MayBeNamer bool // NamedBy is another address, which may lead to this very node, as a tunnel does
+	MayFetch   bool // the user has the CLUSTER_ACTION permission, and perhaps no other
+
+	IsNamer bool // Locate has found the node at NamedBy
+}
+
+// Route returns the address to which the requests for the member go.
+func (m Member) Route() string {
+	if m.IsNamer {
+		return m.NamedBy
+	}
+	return m.Address
+}
+
+// headStart is how long Locate waits for the advertised address alone. A firewall may drop the packets to it.
+const headStart = time.Second
+
+// Locate returns the member with a route at which it responds. to returns the client of an address. The error is that
+// of the advertised address.
+//
+// A leader shows its node id with DescribeQuorum, so it keeps the connection on which it was asked. Any other node
+// shows it only by refusing to describe the settings of other nodes, which Kafka logs. So that is the second choice.
+func Locate(ctx context.Context, m Member, to func(address string) *Client) (Member, error) {
+	check := func(ctx context.Context, m Member) error {
+		_, err := to(m.Route()).As(m).checkMember(ctx)
+		return err
+	}
+	if !m.MayBeNamer {
+		return m, check(ctx, m)
+	}
+	namer := m
+	namer.IsNamer = true
+	if m.Leads {
+		if check(ctx, namer) == nil {
+			return namer, nil
+		}
+		return m, check(ctx, m)
+	}
+
+	var advertisedErr error
+	advertisedCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ended, end := context.WithCancel(context.Background())
+	go func() {
+		defer end()
+		advertisedErr = check(advertisedCtx, m)
+	}()
+	isSlow := wire.Sleep(ended, headStart)
+	if !isSlow && advertisedErr == nil {
+		return m, nil
+	}
+	if check(ctx, namer) == nil {
+		cancel()
+		<-ended.Done()
+		return namer, nil
+	}
+	<-ended.Done()
+	return m, advertisedErr
+}
