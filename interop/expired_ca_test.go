@@ -40,6 +40,10 @@ func TestExpiredCA(t *testing.T) {
 	if !strings.Contains(r.stdout, "metadata.version") || strings.Count(r.stderr, "CN=old has expired at ") != 1 {
 		t.Error(r)
 	}
+	r = kstorage(t, c.dir, nil, "status", "--config", c.controllers[0].config)
+	if strings.Count(r.stderr, "CN=old has expired at ") != 1 {
+		t.Error(r)
+	}
 
 	settings, _, err := client.ReadSettings(admin, textfile.ReadRaw)
 	if err != nil {

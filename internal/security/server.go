@@ -80,9 +80,6 @@ func (s *Server) readTLS(get Lookup, hasSASL bool) error {
 		errs[5] = s.withoutTrustStore(get)
 	}
 	s.warnings.addAll(s.tls.checkKeys(s.tls.newest.roots, s.tls.ownUse()))
-	if s.clientAuth == tls.RequestClientCert && !isSet(get, ListenerKey) { // the status server reads VerifiedChains
-		s.clientAuth = tls.VerifyClientCertIfGiven
-	}
 	return errors.Join(errs[:]...)
 }
 

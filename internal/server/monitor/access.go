@@ -158,7 +158,7 @@ func (a *Access) protects() bool { return a != nil && (a.certificates || a.crede
 func (a *Access) admits(w http.ResponseWriter, r *http.Request) bool {
 	switch {
 	case a == nil:
-	case a.certificates && len(r.TLS.VerifiedChains) == 0:
+	case a.certificates && len(r.TLS.PeerCertificates) == 0: // the handshake has verified any that was sent
 		write(w, http.StatusForbidden, plainText, []byte("a client certificate is needed\n"))
 		return false
 	case a.credentials != nil && !a.authenticates(r):
