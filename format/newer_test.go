@@ -62,6 +62,7 @@ func TestLevelsOfANewerServer(t *testing.T) {
 				}
 			}
 			o.NewerServer = &NewerServer{Release: "9.9", Version: c.version}
+			o.Server = features.NewestRelease()
 			o.Features = c.levels
 			if c.version != "" {
 				o.Release = features.LatestKafka
