@@ -45,6 +45,14 @@ func TestExpiredCA(t *testing.T) {
 		t.Error(r)
 	}
 
+	for _, option := range []string{"--auto", "--cluster-id-from-quorum"} {
+		r = kstorage(t, c.dir, nil, "format", "--config", c.brokers[0].config, option,
+			"--override", "node.id=9", "--override", "log.dirs="+t.TempDir())
+		if r.exit != 0 || strings.Count(r.stderr, "CN=old has expired at ") != 1 {
+			t.Error(r)
+		}
+	}
+
 	settings, _, err := client.ReadSettings(admin, textfile.ReadRaw)
 	if err != nil {
 		t.Fatal(err)

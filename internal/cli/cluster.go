@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -166,9 +165,7 @@ func (s *Session) ClusterOfNode(o *ClusterOptions, version string, conf *config.
 	s.connection = slices.Concat(conf.Arguments, arguments(addresses, o.CommandConfig))
 	if !o.CommandConfig.IsSet() {
 		options.Settings.Security, securityErr = client.NodeSecurity(conf)
-		for _, outdated := range options.Settings.Security.Stores().Outdated(time.Now()) {
-			s.Warn(conf.Conceal(outdated).Error())
-		}
+		s.WarnAll(client.CertificateWarnings(conf, options.Settings.Security))
 	}
 	if err := errors.Join(addressErr, securityErr, s.complete(o, version, &options)); err != nil {
 		return nil, err

@@ -34,6 +34,12 @@ func newConnector(o remote.Options) connector {
 
 func (n *node) connector() (connector, error) {
 	settings, err := client.NodeSecurity(n.Config)
+	for _, warning := range client.CertificateWarnings(n.Config, settings) {
+		isKnown := n.Kstorage || slices.Contains(n.warnings, warning) // a kstorage server logs it itself
+		if !isKnown {
+			n.warn("%s", warning)
+		}
+	}
 	self := wire.Self{ClientID: fmt.Sprint("auto-format-", n.Config.NodeID)}
 	return newConnector(remote.Options{Self: self, Dial: n.Dial, Secure: n.meeting.secure(settings)}), err
 }

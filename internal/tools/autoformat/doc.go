@@ -108,6 +108,7 @@
 // next section as soon as a controller reports a leader.
 //
 //	refuses  connector           the command cannot use the node's TLS or SASL settings
+//	warns    connector           a certificate in the trust store has expired
 //	refuses  listen              one of several initial voters cannot open its listener
 //	warns    warnOfUnheardCalls  the listener cannot hear the nodes of a running cluster
 //	refuses  checkPlan           the options do not fit the release of the other initial voters, which keep it

@@ -37,14 +37,14 @@ type Quorum struct {
 
 func (q Quorum) addresses() []string { return client.ControllerAddresses(q.Config) }
 
-func (q Quorum) connector() (connector, error) {
+func (q Quorum) connector() (_ connector, warnings []string, err error) {
 	settings, err := client.NodeSecurity(q.Config)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	instanceID, err := kafkaid.New(q.Random)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	o := remote.Options{
 		Self:   wire.Self{ClientID: q.ClientID, InstanceID: instanceID},
@@ -52,7 +52,7 @@ func (q Quorum) connector() (connector, error) {
 		Secure: remote.SecuredBy(settings),
 		OnWait: q.OnSlow,
 	}
-	return newConnector(o), nil
+	return newConnector(o), client.CertificateWarnings(q.Config, settings), nil
 }
 
 // Complete adds the id and the level of the cluster to o. A node with an id keeps what it has.
@@ -103,6 +103,7 @@ func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options,
 
 // complete adds what the controller has reported to o.
 func (id identity) complete(o format.Options) (format.Options, error) {
+	o.Warnings = append(o.Warnings, id.warnings...)
 	o.ClusterID = &id.clusterID
 	o.ExactClusterID = true
 	o.ClusterIDFrom = "the controller at " + id.address
@@ -120,6 +121,7 @@ func (q Quorum) withLevel(ctx context.Context, o format.Options, dirs directorie
 			"Kafka "+features.Baseline.Release()+" or newer; for an older server, pass --kafka-version")
 		return o, nil
 	}
+	o.Warnings = append(o.Warnings, found.warnings...)
 	return joinAt(o, found.level)
 }
 

@@ -28,12 +28,13 @@ type identity struct {
 	clusterID string
 	level     features.MetadataVersion
 	err       error
+	warnings  []string // about the settings with which the controller was asked
 }
 
 // identify asks the controllers until one knows the cluster id. All that respond must agree. Unlike --auto, it needs no
 // leader.
 func (q Quorum) identify(ctx context.Context, timeout time.Duration) (identity, error) {
-	connect, err := q.connector()
+	connect, warnings, err := q.connector()
 	if err != nil {
 		return identity{}, err
 	}
@@ -45,6 +46,7 @@ func (q Quorum) identify(ctx context.Context, timeout time.Duration) (identity, 
 		all := askIdentities(ctx, connect, q.addresses())
 		found := slices.DeleteFunc(slices.Clone(all), func(id identity) bool { return id.err != nil })
 		if len(found) > 0 {
+			found[0].warnings = warnings
 			return found[0], checkOneCluster(found)
 		}
 		if err := hopeless(all); err != nil {

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"kstorage/internal/base/hostport"
 	"kstorage/internal/config"
@@ -24,4 +25,12 @@ func NodeSecurity(conf *config.Config) (*security.Client, error) {
 	settings := conf.TrackSecurity(listener)
 	c, err := security.ReadCommandClient(conf.Protocols[listener], "sasl.mechanism.controller.protocol", settings.Lookup)
 	return c, cmp.Or(settings.Check(), conf.Conceal(err))
+}
+
+// CertificateWarnings returns the warnings about the trust store in the result of NodeSecurity, which may be nil.
+func CertificateWarnings(conf *config.Config, settings *security.Client) (warnings []string) {
+	for _, outdated := range settings.Stores().Outdated(time.Now()) {
+		warnings = append(warnings, conf.Conceal(outdated).Error())
+	}
+	return warnings
 }
