@@ -3,7 +3,7 @@
 //
 // A handler whose response can repeat stored data counts each item when it adds it, and stops at the limit. So the
 // items that it has built stay small, and it has committed nothing. A response that lists each entity of the metadata
-// at most once needs no count: it grows with the cluster, and a client could not ask for it in parts.
+// at most once has no limit: it grows with the cluster, and a client could not ask for it in parts.
 //
 // Unlike Kafka, which has no such limit.
 package responsesize
@@ -22,6 +22,9 @@ import (
 // synonyms. It is below wire.MaxFrame by more than the error of a count, so a kstorage broker can pass the response on.
 const MaxBytes = 80 << 20
 
+// LargeBytes is the size above which a response needs the turn of wire.Builder.
+const LargeBytes = 64 << 10
+
 // TooLarge is the error message of a refused request.
 var TooLarge = fmt.Sprintf("The response would exceed %d MiB. Split the request into smaller ones.", MaxBytes>>20)
 
@@ -33,6 +36,9 @@ type Counter struct {
 // Add counts a part of a kmsg response, with all that it contains. A pointer saves a copy.
 func (c *Counter) Add(item any) { c.bytes += sizeOf(reflect.ValueOf(item)) }
 
+// Large reports whether the response is above LargeBytes.
+func (c *Counter) Large() bool { return c.bytes > LargeBytes }
+
 // Exceeded reports whether the handler must stop, and respond with Refuse.
 func (c *Counter) Exceeded() bool { return c.bytes > MaxBytes }
 
@@ -43,6 +49,14 @@ func Refuse(q kmsg.Request) kmsg.Response {
 		return errorcode.Response(q, kerr.PolicyViolation.Code, "")
 	}
 	return refusal
+}
+
+// Buffer returns an empty buffer with room for the frame of r. A buffer that grows by appending would leave four times
+// its size as garbage.
+func Buffer(r kmsg.Response) []byte {
+	size := sizeOf(reflect.ValueOf(r))
+	const headerBytes = 16
+	return make([]byte, 0, headerBytes+size+size/32) // the count is not exact
 }
 
 // lengthBytes is the size of the length before a string or a list. It is between 1 and 4, by version and length.
@@ -59,6 +73,9 @@ func sizeOf(v reflect.Value) (bytes int) {
 		}
 		return sizeOf(v.Elem())
 	case reflect.Slice:
+		if v.Type().Elem().Kind() == reflect.Uint8 {
+			return lengthBytes + v.Len()
+		}
 		for i := range v.Len() {
 			bytes += sizeOf(v.Index(i))
 		}

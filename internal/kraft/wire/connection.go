@@ -56,6 +56,9 @@ type connection struct {
 	decodingBytes int64     // the part of server.decoding that the request holds
 	holds         bool      // a large message counts against maxHeldBytes
 
+	builder       builder
+	hostRetrySlot chan struct{} // host.retrySlot, which stays valid after an eviction
+
 	forwarded *Handled    // the request inside the current Envelope; nil: none
 	hungUp    atomic.Bool // a read or write has failed because of the client
 
@@ -208,24 +211,29 @@ func (c *connection) evict() {
 
 // release returns what a large request or response holds of maxDecodingBytes and maxHeldBytes.
 func (c *connection) release() {
+	c.releaseDecoding()
+	if c.holds {
+		c.hold(0)
+	}
+}
+
+func (c *connection) releaseDecoding() {
 	if c.decodingBytes > 0 {
 		c.requestBuf = nil
 		c.server.decoding.Release(c.decodingBytes)
 		c.decodingBytes = 0
-	}
-	if c.holds {
-		c.hold(0)
 	}
 }
 
 // handle responds to the request in frame. It returns false if the connection must be closed.
 func (c *connection) handle(frame []byte) bool {
 	begin := time.Now()
+	defer c.builder.endTurn()
 	c.forwarded = nil
 	var response kmsg.Response
 	h, body, err := DecodeRequestHeader(frame)
 	if err == nil {
-		response, err = c.dispatch(h, body)
+		response, err = c.dispatchInTurn(h, body)
 	}
 	c.updatePriority(false)
 	c.release()
@@ -240,7 +248,9 @@ func (c *connection) handle(frame []byte) bool {
 	case report != nil && response != nil && errorcode.Of(response) != 0:
 		outcome = errorcode.Name(errorcode.Of(response))
 	}
-	responded := response != nil && c.send(h, response)
+	pause := throttleTime(response) // so that a slow client keeps only the encoded response in memory
+	hasResponse := response != nil
+	responded := hasResponse && c.send(h, response)
 	dropped := !responded && err == nil
 	if dropped {
 		outcome = "no response"
@@ -249,22 +259,43 @@ func (c *connection) handle(frame []byte) bool {
 		report(&Handled{
 			Listener: c.server.config.Listener, Remote: c.net.RemoteAddr(), Header: h,
 			Principal: c.session.principal, Began: begin, Took: time.Since(begin), Error: outcome, Forwarded: c.forwarded,
-			NoResponse: response == nil || dropped,
+			NoResponse: !hasResponse || dropped,
 		})
 	}
-	if responded {
-		c.throttle(response)
+	if responded && pause > 0 {
+		Sleep(c.ctx, pause)
 	}
 	return responded && err == nil
 }
 
-// throttle mutes the connection for the throttle time of a response, which a client may ignore (KIP-219).
-func (c *connection) throttle(response kmsg.Response) {
-	if t, ok := response.(kmsg.ThrottleResponse); ok {
-		if millis, _ := t.Throttle(); millis > 0 {
-			Sleep(c.ctx, time.Duration(millis)*time.Millisecond)
-		}
+// throttleTime returns how long the connection is muted after a response, because a client may ignore that time
+// (KIP-219).
+func throttleTime(response kmsg.Response) time.Duration {
+	t, ok := response.(kmsg.ThrottleResponse)
+	if !ok {
+		return 0
 	}
+	millis, _ := t.Throttle()
+	return time.Duration(millis) * time.Millisecond
+}
+
+// dispatchInTurn is dispatch for a handler that may use its Builder. A postponed request waits without its decoded
+// body, so it holds up no other request. In its turn it needs no part of maxDecodingBytes, because it is the only one.
+func (c *connection) dispatchInTurn(h RequestHeader, body []byte) (kmsg.Response, error) {
+	response, err := c.dispatch(h, body)
+	switch {
+	case errors.Is(c.builder.failure, errTooManyResults):
+		return nil, c.builder.failure
+	case c.builder.failure != nil:
+		return nil, nil
+	case !c.builder.postponed:
+		return response, err
+	}
+	c.releaseDecoding()
+	if c.builder.awaitRetry() != nil {
+		return nil, nil
+	}
+	return c.dispatch(h, body)
 }
 
 // dispatch returns the response to a request, or nil to close the connection. The error is set if the request is the
@@ -287,7 +318,7 @@ func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, erro
 	admitted := c.client.admits(&h)
 	r := &Request{
 		Listener: s.config.Listener, Remote: c.net.RemoteAddr(), Header: h, Software: c.software, Conn: c,
-		Principal: c.session.principal,
+		Principal: c.session.principal, Builder: &c.builder,
 	}
 	if len(body) > maxBody(h.Key) {
 		return nil, errBodyTooLong

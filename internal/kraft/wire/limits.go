@@ -49,7 +49,8 @@ const (
 // the clients of other addresses wait for long.
 //
 // Large messages share maxHeldBytes. When that is used up, connections whose message has made no progress for stallTime
-// are closed, and large requests are refused. Payloads take turns, on half of the processors too.
+// are closed, and large requests are refused. Payloads take turns, on half of the processors too. Large responses are
+// built one at a time: see Builder.
 type Limits struct {
 	maxConnections, maxPerIP, maxPending int // never change; 0: no limit
 
@@ -66,6 +67,10 @@ type Limits struct {
 
 	cpuSlots chan struct{} // has a token for each TLS handshake that is being computed
 
+	buildSlot      chan struct{} // has a token while a connection has the turn of Builder
+	retrySlot      chan struct{} // has a token while a postponed request awaits that turn
+	waitingResults atomic.Int32  // the connections in Builder.Await
+
 	turns            turns        // at reading and writing payloads
 	payloadsInFlight atomic.Int32 // see beginFlight
 	arrivals         arrivals     // of those payloads
@@ -77,8 +82,10 @@ func NewLimits(maxConnections, maxPerIP int) *Limits {
 	l := &Limits{
 		maxConnections: maxConnections, maxPerIP: maxPerIP, maxPending: maxPending,
 		perIP: map[string]int{}, hosts: map[string]*host{},
-		cpuSlots: make(chan struct{}, halfOfProcessors),
-		turns:    turns{perQueue: halfOfProcessors, queues: map[queueKey]*turnQueue{}},
+		cpuSlots:  make(chan struct{}, halfOfProcessors),
+		buildSlot: make(chan struct{}, 1),
+		retrySlot: make(chan struct{}, 1),
+		turns:     turns{perQueue: halfOfProcessors, queues: map[queueKey]*turnQueue{}},
 	}
 	if maxConnections > 0 {
 		l.maxPending = min(maxPending, max(1, maxConnections/2))
@@ -93,7 +100,8 @@ type host struct {
 	count   [busy + 1]int       // by priority
 	rings   [busy + 1]ring.Ring // by priority, in the order of usage.since
 
-	cpuSlot chan struct{} // has a token while one of its TLS handshakes has or awaits a slot of Limits
+	cpuSlot   chan struct{} // has a token while one of its TLS handshakes has or awaits a slot of Limits
+	retrySlot chan struct{} // has a token while one of its requests has or awaits Limits.retrySlot
 }
 
 // first returns the host's next connection to evict among those with a priority of at least from, or nil.
@@ -140,7 +148,7 @@ func (l *Limits) add(c *connection, prio priority) (victim *connection, ok bool)
 	}
 	h := l.hosts[network]
 	if h == nil {
-		h = &host{network: network, cpuSlot: make(chan struct{}, 1)}
+		h = &host{network: network, cpuSlot: make(chan struct{}, 1), retrySlot: make(chan struct{}, 1)}
 		l.hosts[network] = h
 	}
 	h.open++ // c counts when the victim is chosen
@@ -148,6 +156,7 @@ func (l *Limits) add(c *connection, prio priority) (victim *connection, ok bool)
 	l.perIP[ip]++
 	c.usage.ip, c.usage.host, c.usage.entry.Value, c.usage.transfer.Value = ip, h, c, c
 	c.usage.priority = prio
+	c.hostRetrySlot = h.retrySlot
 	l.addCount(&c.usage, 1)
 	switch {
 	case l.handshaking > l.maxPending:

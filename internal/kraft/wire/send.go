@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/kraft/responsesize"
 )
 
 const (
@@ -42,11 +44,18 @@ var pieces = sync.Pool{New: func() any { return new([lastPieceBytes]byte) }}
 // send writes a response. It returns false if the connection must be closed. The client may read slowly, so only the
 // encoded bytes stay in memory meanwhile.
 func (c *connection) send(h RequestHeader, response kmsg.Response) bool {
+	if c.builder.hasTurn {
+		c.responseBuf = responsesize.Buffer(response)
+	}
 	c.responseBuf = AppendResponse(c.responseBuf[:0], response, h.CorrelationID)
 	if c.responseBuf == nil {
 		attrs := c.logAttrs(h, ErrTooLong.Error())
 		c.server.limitedLog.print(slog.LevelWarn, "response cannot be encoded, connection closed", attrs...)
 		return false
+	}
+	if c.builder.hasTurn {
+		c.hold(len(c.responseBuf)) // the next turn must see it
+		c.builder.endTurn()
 	}
 	var err error
 	if c.payload == nil {

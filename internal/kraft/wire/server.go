@@ -37,6 +37,8 @@ type Request struct {
 	Software string // the software name from ApiVersions on this connection; "" without that request
 	// Principal is the authenticated client, or security.Anonymous.
 	Principal security.Principal
+	// Builder is for a handler whose response may be large. It is nil if the request does not come from a Server.
+	Builder Builder
 	// Forwarded is set by the handler of an Envelope, for Handled.
 	Forwarded *Handled
 	// Payload is set by the handler of a Fetch or FetchSnapshot whose response leaves out its bytes.
@@ -173,6 +175,7 @@ func (s *Server) Serve(l net.Listener) error {
 // admit starts the goroutine of a new connection, if the limits allow it.
 func (s *Server) admit(c net.Conn) {
 	own := &connection{server: s, net: c, raw: c}
+	own.builder.conn = own
 	if s.tls != nil {
 		own.net = tls.Server(&tlsTransport{Conn: c, owner: own}, s.tls) // the handshake is made in the connection's goroutine
 	}

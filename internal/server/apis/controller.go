@@ -34,7 +34,7 @@ type Controller struct {
 
 // Handle implements wire.Handler.
 func (c *Controller) Handle(ctx context.Context, r *wire.Request) kmsg.Response {
-	return c.dispatch(ctx, r, false)
+	return c.respond(ctx, r, false)
 }
 
 // MaxBody is for wire.ServerConfig.
@@ -75,7 +75,7 @@ func (c *Controller) dispatch(ctx context.Context, r *wire.Request, forwarded bo
 			return errorcode.Response(q, kerr.SecurityDisabled.Code, "No Authorizer is configured.")
 		}
 	case *kmsg.ListPartitionReassignmentsRequest:
-		return listReassignments(from.Image, q)
+		return listReassignments(from, q)
 	case *kmsg.CreateTopicsRequest:
 		return c.createTopics(c.metered(ctx, r), from, q)
 	case *kmsg.DeleteTopicsRequest:

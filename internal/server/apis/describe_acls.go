@@ -6,6 +6,7 @@ import (
 
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/responsesize"
 )
 
 // describeACLs lists the ACLs that a filter selects (KIP-140).
@@ -16,6 +17,7 @@ func describeACLs(c client, q *kmsg.DescribeACLsRequest) kmsg.Response {
 	resp := q.ResponseKind().(*kmsg.DescribeACLsResponse)
 	resp.ErrorMessage = new(string)
 	var last *kmsg.DescribeACLsResponseResource
+	var size responsesize.Counter
 	for a := range c.Image.ACLs(metadata.ACLFilter{
 		ResourceType: int8(q.ResourceType), Pattern: int8(q.ResourcePatternType),
 		Operation: int8(q.Operation), Permission: int8(q.PermissionType),
@@ -28,11 +30,16 @@ func describeACLs(c client, q *kmsg.DescribeACLsRequest) kmsg.Response {
 				ResourceType: kind, ResourceName: a.Resource, ResourcePatternType: pattern,
 			})
 			last = &resp.Resources[len(resp.Resources)-1]
+			size.Add(last)
 		}
 		last.ACLs = append(last.ACLs, kmsg.DescribeACLsResponseResourceACL{
 			Principal: a.Principal, Host: a.Host, Operation: kmsg.ACLOperation(a.Operation),
 			PermissionType: kmsg.ACLPermissionType(a.Permission),
 		})
+		size.Add(&last.ACLs[len(last.ACLs)-1])
+		if c.postponed(&size) {
+			return nil
+		}
 	}
 	return resp
 }

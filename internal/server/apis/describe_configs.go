@@ -65,6 +65,9 @@ func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.Des
 		if size.Exceeded() {
 			return responsesize.Refuse(q)
 		}
+		if c.postponed(&size) {
+			return nil
+		}
 		resp.Resources = append(resp.Resources, result)
 	}
 	return resp

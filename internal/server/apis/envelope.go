@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/responsesize"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
 )
@@ -48,8 +49,9 @@ func (c *Controller) envelope(ctx context.Context, r *wire.Request, q *kmsg.Enve
 		return resp
 	}
 	forwarded.Listener = r.Listener
+	forwarded.Builder = r.Builder
 	r.Forwarded = &wire.Handled{Remote: forwarded.Remote, Header: forwarded.Header, Principal: forwarded.Principal}
-	response := c.dispatch(ctx, forwarded, true)
+	response := c.respond(ctx, forwarded, true)
 	if response != nil && errorcode.Of(response) != 0 {
 		r.Forwarded.Error = errorcode.Name(errorcode.Of(response))
 	}
@@ -57,7 +59,8 @@ func (c *Controller) envelope(ctx context.Context, r *wire.Request, q *kmsg.Enve
 		resp.ErrorCode = kerr.NotController.Code
 		return resp
 	}
-	resp.ResponseData = withoutLength(wire.AppendResponse(nil, response, forwarded.Header.CorrelationID))
+	frame := wire.AppendResponse(responsesize.Buffer(response), response, forwarded.Header.CorrelationID)
+	resp.ResponseData = withoutLength(frame)
 	if resp.ResponseData == nil { // the connection stays open, because all of the broker's clients share it
 		resp.ErrorCode = kerr.UnknownServerError.Code
 		r.Forwarded.Error = "response cannot be encoded: " + wire.ErrTooLong.Error()

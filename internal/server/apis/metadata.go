@@ -9,6 +9,7 @@ import (
 
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/responsesize"
 	"kstorage/internal/server/acl"
 )
 
@@ -34,10 +35,13 @@ func brokerMetadata(c client, listener string, self int32, q *kmsg.MetadataReque
 	if q.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = c.clusterOperations()
 	}
-	view := topicView{c, listener, q.Version}
+	view := topicView{client: c, listener: listener, version: q.Version}
 	switch {
 	case q.Topics == nil || (q.Version == 0 && len(q.Topics) == 0):
 		for t := range c.Image.AllTopics() {
+			if view.postponed(&view.size) {
+				return nil
+			}
 			if c.may(acl.Describe, acl.Topic(t.Name)) {
 				resp.Topics = append(resp.Topics, view.topic(t))
 			}
@@ -46,6 +50,9 @@ func brokerMetadata(c client, listener string, self int32, q *kmsg.MetadataReque
 		resp.Topics = view.byID(q.Topics)
 	default:
 		resp.Topics = view.byName(q.Topics)
+	}
+	if view.postponed(&view.size) {
+		return nil
 	}
 	if q.IncludeTopicAuthorizedOperations {
 		for i := range resp.Topics {
@@ -76,11 +83,15 @@ type topicView struct {
 	client
 	listener string
 	version  int16
+	size     responsesize.Counter // of the topics that exist
 }
 
 func (v *topicView) byID(asked []kmsg.MetadataRequestTopic) (topics []kmsg.MetadataResponseTopic) {
 	seen := map[uuid.UUID]bool{uuid.Nil: true} // items without an id are ignored
 	for _, a := range asked {
+		if v.postponed(&v.size) {
+			return nil
+		}
 		if seen[a.TopicID] {
 			continue
 		}
@@ -102,6 +113,9 @@ func (v *topicView) byID(asked []kmsg.MetadataRequestTopic) (topics []kmsg.Metad
 func (v *topicView) byName(asked []kmsg.MetadataRequestTopic) (topics []kmsg.MetadataResponseTopic) {
 	seen := map[string]bool{}
 	for _, a := range asked {
+		if v.postponed(&v.size) {
+			return nil
+		}
 		name := *a.Topic
 		if seen[name] {
 			continue
@@ -137,6 +151,7 @@ func (v *topicView) topic(t metadata.Topic) kmsg.MetadataResponseTopic {
 	for p := range v.Image.Partitions(t.ID) {
 		topic.Partitions = append(topic.Partitions, v.partition(p))
 	}
+	v.size.Add(&topic)
 	return topic
 }
 

@@ -97,6 +97,7 @@ type client struct {
 	Cluster
 	rules    *acl.Rules
 	identity acl.Client
+	builder  wire.Builder // may be nil
 }
 
 func clientOf(r *wire.Request, rules *acl.Rules, c Cluster) client {
@@ -104,7 +105,7 @@ func clientOf(r *wire.Request, rules *acl.Rules, c Cluster) client {
 	if a, ok := r.Remote.(*net.TCPAddr); ok {
 		identity.Address = a.AddrPort().Addr().Unmap()
 	}
-	return client{c, rules, identity}
+	return client{c, rules, identity, r.Builder}
 }
 
 // may reports whether the client is allowed an operation on a resource.

@@ -10,17 +10,22 @@ import (
 )
 
 // listReassignments lists the ongoing reassignments of all partitions, or of those that q names.
-func listReassignments(image *metadata.Image, q *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
+func listReassignments(c client, q *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
+	image := c.Image
 	resp := q.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
+	var size responsesize.Counter
 	if q.Topics == nil {
 		for t := range image.AllTopics() {
 			if topic := reassignmentsOf(image, t, func(int32) bool { return true }); topic.Partitions != nil {
+				size.Add(&topic)
+				if c.postponed(&size) {
+					return nil
+				}
 				resp.Topics = append(resp.Topics, topic)
 			}
 		}
 		return resp
 	}
-	var size responsesize.Counter
 	for _, wanted := range q.Topics {
 		t, ok := image.TopicByName(wanted.Topic)
 		if !ok {
@@ -33,6 +38,9 @@ func listReassignments(image *metadata.Image, q *kmsg.ListPartitionReassignments
 		size.Add(&topic)
 		if size.Exceeded() {
 			return responsesize.Refuse(q)
+		}
+		if c.postponed(&size) {
+			return nil
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}

@@ -44,7 +44,7 @@ func TestListReassignments(t *testing.T) {
 	} {
 		q := kmsg.NewPtrListPartitionReassignmentsRequest()
 		q.Topics = test.topics
-		got := listReassignments(image, q).(*kmsg.ListPartitionReassignmentsResponse).Topics
+		got := listReassignments(client{Cluster: Cluster{Image: image}}, q).(*kmsg.ListPartitionReassignmentsResponse).Topics
 		if len(got) != test.want {
 			t.Errorf("%s: %+v", test.reason, got)
 			continue

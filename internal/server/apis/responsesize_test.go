@@ -79,7 +79,8 @@ func TestLargeResponses(t *testing.T) {
 		{"a value and its synonym", 1500, func(items int) kmsg.Response { return describe(items, true) }},
 		{"the replicas of a reassignment", 11_000, func(items int) kmsg.Response {
 			partition := []kmsg.ListPartitionReassignmentsRequestTopic{{Topic: "t", Partitions: []int32{0}}}
-			return listReassignments(image, &kmsg.ListPartitionReassignmentsRequest{Topics: slices.Repeat(partition, items)})
+			q := &kmsg.ListPartitionReassignmentsRequest{Topics: slices.Repeat(partition, items)}
+			return listReassignments(client{Cluster: Cluster{Image: image}}, q)
 		}},
 		{"the host of a coordinator", 12_000, func(items int) kmsg.Response {
 			b := &Broker{

@@ -4,12 +4,16 @@ package chaos
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
+	"io"
 	"net"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -70,10 +74,62 @@ func TestLargeResponses(t *testing.T) {
 	}
 }
 
+// TestParallelLargeResponses asks a node with 1 GiB of memory for many of the largest responses at once. Some clients
+// never read theirs. The others get all of it, and the node serves small requests meanwhile and afterwards.
+func TestParallelLargeResponses(t *testing.T) {
+	tier.Long(t)
+	const readers, nonReaders = 12, 4
+	const sizeBytes = responsesize.MaxBytes / 100 * 99
+	throttled := strings.Repeat("0", 28_000) + ":1" // one item, which the node parses quickly
+	policy := strings.Repeat("delete,", 4500) + "delete"
+	describe := describeTopic(sizeBytes / (2*len(throttled) + 2000))
+	describe.SetVersion(describe.MaxVersion())
+	validate := createManyTopics(sizeBytes / (len(policy) + 2000)).(*kmsg.CreateTopicsRequest)
+	validate.Version, validate.ValidateOnly, validate.TimeoutMillis = validate.MaxVersion(), true, 60_000
+	for _, test := range []struct {
+		name           string
+		store, request kmsg.Request
+	}{
+		{"DescribeConfigs", throttledTopic(throttled), describe},
+		{"CreateTopics in an Envelope", defaultPolicy(policy), inEnvelope(validate)},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			n := startCapped(t)
+			n.require(test.store)
+			for range nonReaders {
+				n.sendAlone(test.request)
+			}
+			var reading sync.WaitGroup
+			defer reading.Wait()
+			for range readers {
+				c := n.sendAlone(test.request)
+				reading.Go(func() {
+					if size, err := skipFrame(c); err != nil || size < sizeBytes/100*95 {
+						t.Errorf("a response of %d bytes: %v", size, err)
+					}
+				})
+			}
+			n.logEnd()
+			reading.Wait()
+			n.require(longACL("short"))
+		})
+	}
+}
+
+// skipFrame reads a frame without keeping it.
+func skipFrame(c net.Conn) (sizeBytes int64, err error) {
+	var length int32
+	if err := binary.Read(c, binary.BigEndian, &length); err != nil {
+		return 0, err
+	}
+	return io.CopyN(io.Discard, c, int64(length))
+}
+
 // cappedNode is the only controller of a cluster, and a client of it.
 type cappedNode struct {
-	t      *testing.T
-	client *wire.Client
+	t       *testing.T
+	address string
+	client  *wire.Client
 }
 
 // startCapped starts a controller that dies if it maps more than 1 GiB, and unfences a broker. Its log grows only by
@@ -99,7 +155,7 @@ func startCapped(t *testing.T) *cappedNode {
 	if err := cluster.AwaitControllers(quorum.Addresses(), 1); err != nil {
 		t.Fatal(err)
 	}
-	n := &cappedNode{t, wire.NewClient(controller.Address, wire.Self{ClientID: "test"}, nil)}
+	n := &cappedNode{t, controller.Address, wire.NewClient(controller.Address, wire.Self{ClientID: "test"}, nil)}
 	t.Cleanup(func() { n.client.Close() })
 	const broker = 2
 	registered := n.require(cluster.BrokerRegistration(broker)).(*kmsg.BrokerRegistrationResponse)
@@ -134,13 +190,32 @@ func (n *cappedNode) require(q kmsg.Request) kmsg.Response {
 func (n *cappedNode) forward(q kmsg.Request) kmsg.Response {
 	n.t.Helper()
 	q.SetVersion(q.MaxVersion())
-	sent := &wire.Request{Body: q, Principal: security.Anonymous, Remote: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}
-	envelope := n.require(apis.Envelope(sent)).(*kmsg.EnvelopeResponse)
+	envelope := n.require(inEnvelope(q)).(*kmsg.EnvelopeResponse)
 	r, _, err := wire.DecodeResponse(q, envelope.ResponseData)
 	if err != nil {
 		n.t.Fatal(err)
 	}
 	return r
+}
+
+func inEnvelope(q kmsg.Request) kmsg.Request {
+	sent := &wire.Request{Body: q, Principal: security.Anonymous, Remote: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}
+	return apis.Envelope(sent)
+}
+
+// sendAlone sends a request on a new connection, and does not read the response.
+func (n *cappedNode) sendAlone(q kmsg.Request) net.Conn {
+	n.t.Helper()
+	c, err := net.Dial("tcp", n.address)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	n.t.Cleanup(func() { c.Close() })
+	c.SetDeadline(time.Now().Add(3 * time.Minute))
+	if _, err := c.Write(wire.AppendRequest(nil, q, wire.Self{ClientID: "test"}, 1)); err != nil {
+		n.t.Fatal(err)
+	}
+	return c
 }
 
 func (n *cappedNode) logEnd() int64 {
