@@ -2,7 +2,9 @@ package logdir
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,16 +21,19 @@ func FixPermission(fsys disk.FS, dir string) string {
 		"Then " + FixOwner(fsys, dir)
 }
 
-// FixOwner is the end of a sentence that says how root gives the effective user the log directory dir. The parent stays
-// as it is, because that may be a directory of the system, such as /var/lib.
+// FixOwner is the end of a sentence that says how root gives the effective user the log directory dir, or another one
+// in its place. The parent stays as it is, because that may be a directory of the system, such as /var/lib.
 func FixOwner(fsys disk.FS, dir string) string {
 	user := strconv.Itoa(os.Geteuid())
 	o := readOccupants(fsys, dir)
-	// This is not recursive, because a volume with other files may be mounted at dir before the paste.
-	chown := shell.Program("chown", user, forRoot(dir))
+	subdirectory := slices.IndexFunc(o.foreign, fs.DirEntry.IsDir)
 	switch {
 	case o.unreadable: // the next run can see whose files it has
-		return fmt.Sprintf("check that %s is not another service's directory, and run as root: %v", dir, chown)
+		return fmt.Sprintf("check that %s is not another service's directory, and run as root: %v",
+			dir, chownDirectory(user, dir))
+	case subdirectory >= 0 && !o.mayHaveKafka:
+		return fmt.Sprintf("change the configuration, because %s. %s",
+			subdirectoryWarning(fsys, dir, o.foreign[subdirectory].Name()), o.fixSubdirectoryOwner(user, dir))
 	case len(o.foreign) > 0:
 		return fmt.Sprintf("check that %s is this node's log directory, because its entry %s may not be Kafka's. "+
 			"If it is the log directory, give user id %s the directory and Kafka's files in it, but no other files",
@@ -36,7 +41,27 @@ func FixOwner(fsys disk.FS, dir string) string {
 	case o.mayHaveKafka:
 		return "run as root: " + chownAll(user, dir)
 	}
-	return fmt.Sprintf("run as root: %v && %v", shell.Program("mkdir", "-p", forRoot(dir)), chown)
+	return "run as root: " + createFor(user, dir)
+}
+
+// fixSubdirectoryOwner says how a user gets a log directory inside dir. Only on a new volume is it certain that the
+// subdirectory of the command is not in use.
+func (o occupants) fixSubdirectoryOwner(user, dir string) string {
+	isNewVolume := len(o.foreign) == 1 && o.foreign[0].Name() == lostFound
+	if !isNewVolume {
+		return fmt.Sprintf("Give user id %s that subdirectory and Kafka's files in it, but no other files", user)
+	}
+	inner := disk.Join(dir, "kafka")
+	return fmt.Sprintf("To use %s, run as root: %s", inner, createFor(user, inner))
+}
+
+func createFor(owner, dir string) string {
+	return fmt.Sprintf("%v && %v", shell.Program("mkdir", "-p", forRoot(dir)), chownDirectory(owner, dir))
+}
+
+// chownDirectory is not recursive, because a volume with other files may be mounted at dir before the paste.
+func chownDirectory(owner, dir string) shell.Command {
+	return shell.Program("chown", owner, forRoot(dir))
 }
 
 // ChownNewFiles completes the word "run". It says how root gives an owner the files that this run writes into dir. The

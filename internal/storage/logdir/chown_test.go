@@ -55,7 +55,7 @@ func TestFixOwnerChangesOnlyKafkaFiles(t *testing.T) {
 		{"empty", disk.OS, "", "./"},
 		{"only Kafka", disk.OS, kafka + ".lock cleaner-offset-checkpoint", "-R ./"},
 		{"unlisted", unlisted{disk.OS}, kafka + "pg/base", "./"},
-		{"new volume", disk.OS, "lost+found/1", noCommand},
+		{"new volume", disk.OS, "lost+found/1", "./kafka/"},
 		{"foreign directory", disk.OS, "pg/base", noCommand},
 		{"foreign file", disk.OS, "NOT_MOUNTED", noCommand},
 		{"shared", disk.OS, kafka + "pg/base dump.rdb", noCommand},
@@ -77,6 +77,23 @@ func TestFixOwnerChangesOnlyKafkaFiles(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestFixOwnerAdvisesNoDirectoryOnWhichKafkaFails(t *testing.T) {
+	for files, needsSubdirectory := range map[string]bool{
+		"lost+found/1":                 true,
+		"pg/base":                      true,
+		"data/meta.properties":         true,
+		"NOT_MOUNTED":                  false,
+		"lost+found/1 meta.properties": false,
+		"lost+found/1 orders-0/0.log":  false,
+	} {
+		dir := volumeWith(t, files)
+		fix := FixOwner(disk.OS, dir)
+		if strings.Contains(fix, "use a new subdirectory") != needsSubdirectory {
+			t.Errorf("%s: %s", files, fix)
+		}
 	}
 }
 
