@@ -133,11 +133,13 @@ func (n *node) warnOfLayout(view metadata.BrokerView) {
 		return r.Directory(id) == n.dirs.metadataID()
 	})
 	switch {
-	case len(unchecked) > 0:
+	case len(unchecked) > 0: // a warning does not stop the boot, so Kafka may already run when this is read
 		n.warn("broker %d has used these replicas last on another disk: %s. Unless you have just moved them from there, "+
-			"the copies in log.dirs are outdated, and all replicas can lose the newer records. In that case, stop the "+
-			"service, mount the other disk, and go back to the log.dirs that had it. If you have just moved them, "+
-			"and a partition %s", id, abbreviate(unchecked), restart)
+			"the copies in log.dirs are outdated, and all replicas can lose the newer records. In that case, if the "+
+			"broker has not started yet, mount the other disk, and go back to the log.dirs that had it. If it has "+
+			"started, each disk may have records that the other lacks: stop the service, and back up these partitions "+
+			"from both disks before you change anything. If you have just moved them, and a partition %s",
+			id, abbreviate(unchecked), restart)
 	case len(moved) > 0:
 		n.warn("replicas of broker %d have a new directory id: %s. If one of these partitions %s",
 			id, abbreviate(moved), restart)
