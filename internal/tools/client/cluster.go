@@ -70,6 +70,16 @@ func (c *Cluster) NodeKind() string {
 // Remaining returns what is left of Settings.Timeout.
 func (c *Cluster) Remaining() time.Duration { return time.Until(c.deadline) }
 
+// limitedTo returns a client that shares the connections of c, and whose timeout is at most limit from now.
+func (c *Cluster) limitedTo(limit time.Duration) *Cluster {
+	limited := *c
+	if c.Remaining() > limit {
+		limited.deadline = time.Now().Add(limit)
+		limited.options.Settings.Timeout = limit
+	}
+	return &limited
+}
+
 // Features returns the part that describes and changes the feature levels.
 func (c *Cluster) Features() Features { return Features{c} }
 

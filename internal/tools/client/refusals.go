@@ -26,6 +26,11 @@ func awaitsSupport(err error) bool { return refusalSays(err, "not all of the vot
 // awaitsVoter reports whether a refusal of UpdateFeatures may end when the leader has heard from each voter.
 func awaitsVoter(err error) bool { return awaitsRegistration(err) || awaitsSupport(err) }
 
+// lacksLevel reports whether the leader refuses a level because a node does not support it.
+func lacksLevel(err error) bool {
+	return refusalSays(err, "only supports versions") || refusalSays(err, "does not support this feature")
+}
+
 func refusalSays(err error, text string) bool {
 	r, isRefusal := errors.AsType[*remote.Refusal](err)
 	return isRefusal && strings.Contains(r.Message, text)

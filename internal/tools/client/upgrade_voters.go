@@ -14,19 +14,18 @@ import (
 // voterReportTime is how long a voter that fetches may take to register, and to report its versions to the leader.
 const voterReportTime = 10 * time.Second
 
-// limitedTo returns a client that shares the connections of c, and whose timeout is at most limit from now.
-func (c *Cluster) limitedTo(limit time.Duration) *Cluster {
-	limited := *c
-	if c.Remaining() > limit {
-		limited.deadline = time.Now().Add(limit)
-		limited.options.Settings.Timeout = limit
-	}
-	return &limited
-}
-
 // waitsForVoters reports whether the user has asked for a wait, which then also covers a voter that is down. wait says
 // that the user has passed --wait.
 func (c *Cluster) waitsForVoters(wait bool) bool { return wait || c.options.FullTimeout }
+
+// releaseHint ends a progress line about a voter with an old registration. Through a broker, the client cannot see that
+// a standby controller still runs that release, so the wait may be in vain.
+func (c *Cluster) releaseHint() string {
+	if c.options.Controllers {
+		return ""
+	}
+	return "; with --bootstrap-controller, this command can see which release a voter runs"
+}
 
 // voterWait repeats an update that the leader refuses until it has heard from each voter. A voter registers after each
 // start, and reports its support of kraft.version to each new leader, which takes Kafka some seconds.
@@ -76,7 +75,11 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 		if i < 0 || !w.mayPass(limitedCtx, limited) {
 			return nil
 		}
-		return pendingError{w.outcome.Refused[i]}
+		refusal := w.outcome.Refused[i]
+		if lacksLevel(refusal) {
+			return pendingf("%v%s", refusal, limited.releaseHint())
+		}
+		return pendingError{refusal}
 	})
 	return w.outcome
 }
@@ -86,11 +89,6 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 func (w *voterWait) awaits(refusal error) bool {
 	mayBeOutdated := w.usesFullTimeout() && w.release != 0 && lacksLevel(refusal)
 	return mayBeOutdated || awaitsVoter(refusal)
-}
-
-// lacksLevel reports whether the leader refuses a level because a node does not support it.
-func lacksLevel(err error) bool {
-	return refusalSays(err, "only supports versions") || refusalSays(err, "does not support this feature")
 }
 
 // noteFailure keeps the error of a validation, unless the end of the wait has caused it.
@@ -150,14 +148,28 @@ func (w *voterWait) isBlockedForGood(ctx context.Context, c *Cluster) bool {
 		w.release = 0
 		return false
 	}
-	if !v.HasAllRegistrations.IsYes() {
-		needed := features.Level{Name: features.MetadataVersionName, Level: int16(w.release)}
+	levels := w.effectiveLevels(v)
+	release := Raise{Levels: levels}.newRelease(v)
+	if release != 0 && !v.HasAllRegistrations.IsYes() {
+		needed := features.Level{Name: features.MetadataVersionName, Level: int16(release)}
 		c.Features().validate(ctx, v, []features.Level{needed}) // a refusal adds the first old node to the view
 	}
-	w.oldVoters = problem.Join(v.OldVoters(w.levels))
-	holdup := v.Holdup(w.levels)
+	w.oldVoters = problem.Join(v.OldVoters(levels))
+	holdup := v.Holdup(levels)
 	if !holdup.Lasts && holdup.Voters == nil && !expired(ctx) {
 		w.release = 0
 	}
 	return holdup.Lasts
+}
+
+// effectiveLevels leaves out a kraft.version that send has left out, or that the leader would only pretend to raise. No
+// voter blocks the other levels by lacking it.
+func (w *voterWait) effectiveLevels(v *health.View) (levels []features.Level) {
+	for i, l := range w.levels {
+		isLeftOut := StaysStatic(w.outcome.Refused[i]) || v.StaysStatic(l) != ""
+		if !isLeftOut {
+			levels = append(levels, l)
+		}
+	}
+	return levels
 }

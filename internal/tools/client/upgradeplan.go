@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -11,7 +12,7 @@ import (
 // it fails if the addresses belong to several clusters, or if the cluster does not validate the levels.
 //
 // With wait or a timeout, it makes new plans while it awaits voters: see health.Holdup. A blocked plan is no failure,
-// so the last one stands if that wait fails.
+// so the last one stands if that wait fails. Only addresses that turn out to be several clusters are still an error.
 func PlanLatest(ctx context.Context, c *Cluster, wait bool) (*health.Plan, *health.View, error) {
 	survey := UpgradeSurvey("find the newest release")
 	v, _, err := survey.Run(ctx, c)
@@ -22,28 +23,34 @@ func PlanLatest(ctx context.Context, c *Cluster, wait bool) (*health.Plan, *heal
 	if err != nil || !c.waitsForVoters(wait) || awaited(c, plan) == "" {
 		return plan, v, err
 	}
+	var planErr error
 	survey.Pending = func(newView *health.View) string {
-		newPlan, newErr := planLatest(ctx, c, newView)
-		if errors.Is(newErr, context.DeadlineExceeded) {
+		var newPlan *health.Plan
+		newPlan, planErr = planLatest(ctx, c, newView)
+		if planErr != nil {
 			return ""
 		}
-		plan, v, err = newPlan, newView, newErr
-		if err != nil {
-			return ""
-		}
+		plan, v = newPlan, newView
 		return awaited(c, plan)
 	}
-	survey.Run(ctx, c)
-	return plan, v, err
+	last, _, err := survey.Run(ctx, c)
+	if last != nil && last.Split() != nil {
+		return nil, nil, last.Split()
+	}
+	if err := cmp.Or(planErr, err); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+		plan.Warnings = append(plan.Warnings, "the wait for the voters has ended early: "+reasons(err))
+	}
+	return plan, v, nil
 }
 
 // awaited returns what a plan waits for, or "". A plan that can raise the levels to an older release keeps half of the
 // timeout for that.
 func awaited(c *Cluster, plan *health.Plan) string {
-	if plan.Levels != nil && c.Remaining() < c.options.Settings.Timeout/2 {
+	needsTheRest := plan.Levels != nil && c.Remaining() < c.options.Settings.Timeout/2
+	if plan.Awaited == "" || needsTheRest {
 		return ""
 	}
-	return plan.Awaited
+	return plan.Awaited + c.releaseHint()
 }
 
 func planLatest(ctx context.Context, c *Cluster, v *health.View) (*health.Plan, error) {
