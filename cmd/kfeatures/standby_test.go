@@ -53,7 +53,8 @@ func (c *standbyCluster) startBroker(t *testing.T, leaves time.Duration) string 
 		case *kmsg.DescribeQuorumRequest:
 			r := onlyVoter(uuid.Nil)
 			p := &r.Topics[0].Partitions[0]
-			p.CurrentVoters = append(p.CurrentVoters, kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: 3})
+			standby := kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: 3}
+			p.CurrentVoters = append(p.CurrentVoters, standby)
 			for i := range p.CurrentVoters {
 				p.CurrentVoters[i].LastFetchTimestamp = time.Now().UnixMilli()
 				p.CurrentVoters[i].LastCaughtUpTimestamp = time.Now().UnixMilli()

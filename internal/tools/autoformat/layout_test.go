@@ -91,7 +91,8 @@ func TestCopyOfAReplicaOnAnotherDiskMayBeOutdated(t *testing.T) {
 	b.dropD2()
 	const warning = `broker 1 has used these replicas last on another disk: a-0\. Unless you have just moved them` +
 		`[^\n]* outdated, and all replicas can lose the newer records[^\n]* has not started yet, mount the other disk` +
-		`[^\n]* If it has started, [^\n]*: stop the service, and back up these partitions from both disks[^\n]* once more$`
+		`[^\n]* If it has started, [^\n]*: stop the service, and back up these partitions from both disks` +
+		`[^\n]* once more$`
 	b.expect(b.options(), `nothing\n`+warning)
 
 	b.register(b.ids[0])
