@@ -36,6 +36,9 @@ type Counter struct {
 // Add counts a part of a kmsg response, with all that it contains. A pointer saves a copy.
 func (c *Counter) Add(item any) { c.bytes += sizeOf(reflect.ValueOf(item)) }
 
+// Bytes returns the count.
+func (c *Counter) Bytes() int { return c.bytes }
+
 // Large reports whether the response is above LargeBytes.
 func (c *Counter) Large() bool { return c.bytes > LargeBytes }
 

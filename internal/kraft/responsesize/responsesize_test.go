@@ -10,9 +10,6 @@ import (
 	"kstorage/internal/kraft/errorcode"
 )
 
-// Bytes is for the tests that import package wire, which imports this one.
-func (c *Counter) Bytes() int { return c.bytes }
-
 func TestExceeded(t *testing.T) {
 	var size Counter
 	item := strings.Repeat("x", 1<<20-lengthBytes)

@@ -283,19 +283,20 @@ func throttleTime(response kmsg.Response) time.Duration {
 // body, so it holds up no other request. In its turn it needs no part of maxDecodingBytes, because it is the only one.
 func (c *connection) dispatchInTurn(h RequestHeader, body []byte) (kmsg.Response, error) {
 	response, err := c.dispatch(h, body)
+	for c.builder.postponed() { // at most twice: for the turn, and for room
+		c.releaseDecoding()
+		if c.builder.awaitRetry() != nil {
+			return nil, nil
+		}
+		response, err = c.dispatch(h, body)
+	}
 	switch {
 	case errors.Is(c.builder.failure, errTooManyResults):
 		return nil, c.builder.failure
 	case c.builder.failure != nil:
 		return nil, nil
-	case !c.builder.postponed:
-		return response, err
 	}
-	c.releaseDecoding()
-	if c.builder.awaitRetry() != nil {
-		return nil, nil
-	}
-	return c.dispatch(h, body)
+	return response, err
 }
 
 // dispatch returns the response to a request, or nil to close the connection. The error is set if the request is the

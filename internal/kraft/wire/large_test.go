@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/kraft/responsesize"
 )
 
 // The broker ids with which a request to serveLarge asks for a response that alone exceeds maxHeldBytes.
@@ -18,18 +20,32 @@ const (
 	largeChange = 101 // its handler calls Builder.Await
 )
 
+// The broker ids with which it asks for a response of modestBytes.
+const (
+	modestRead   = 102
+	modestChange = 103
+	modestBytes  = 2 * responsesize.LargeBytes
+)
+
 // serveLarge counts in changes how often it has handled largeChange.
 func serveLarge(changes chan<- bool) func(*ServerConfig) {
 	large := &kmsg.EnvelopeResponse{ResponseData: make([]byte, maxHeldBytes)}
+	modest := &kmsg.EnvelopeResponse{ResponseData: large.ResponseData[:modestBytes]}
 	return func(c *ServerConfig) {
 		c.Handler = handlerFunc(func(ctx context.Context, r *Request) kmsg.Response {
 			hasTurn := false
 			switch r.Body.(*kmsg.UnregisterBrokerRequest).BrokerID {
 			case largeRead:
-				hasTurn = r.Builder.Try()
+				hasTurn = r.Builder.Try(responsesize.MaxBytes)
 			case largeChange:
 				changes <- true
-				hasTurn = r.Builder.Await()
+				hasTurn = r.Builder.Await(responsesize.MaxBytes)
+			case modestRead:
+				r.Builder.Try(modestBytes)
+				return modest
+			case modestChange:
+				r.Builder.Await(modestBytes)
+				return modest
 			default:
 				return handleBroker(ctx, r)
 			}
@@ -97,6 +113,79 @@ func TestLargeResponseWaits(t *testing.T) {
 			})
 		})
 	}
+}
+
+func getsModest(c net.Conn) bool {
+	frame, err := ReadFrame(c, MaxFrame, nil)
+	return err == nil && len(frame) > modestBytes
+}
+
+// TestResponseThatFitsDoesNotWait for a slow client, and does not end it, even while a larger response waits for room.
+func TestResponseThatFitsDoesNotWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startServer(serveLarge(make(chan bool, 1)))
+		began := time.Now()
+		slow := s.ask(brokerRequest(largeRead, 1))
+		waiting := s.ask(brokerRequest(largeChange, 1))
+		for _, id := range []int32{modestRead, modestChange} {
+			if !getsModest(s.ask(brokerRequest(id, 1))) || time.Since(began) > 0 {
+				t.Errorf("the response to %d ends after %v", id, time.Since(began))
+			}
+		}
+		if !getsLarge(slow) || !getsLarge(waiting) {
+			t.Error("a large response is incomplete")
+		}
+		s.stop(t)
+	})
+}
+
+// TestWaitForTurnClosesNoConnection: many responses that fit wait while another one is built, and all are sent.
+func TestWaitForTurnClosesNoConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startServer(serveLarge(nil))
+		slow := s.ask(brokerRequest(largeRead, 1))
+		s.limits.buildSlot <- struct{}{}
+		var waiting []net.Conn
+		for range maxWaitingResults + 1 {
+			waiting = append(waiting, s.ask(brokerRequest(modestChange, 1)), s.ask(brokerRequest(modestRead, 1)))
+		}
+		<-s.limits.buildSlot
+		for i, c := range waiting {
+			if !getsModest(c) {
+				t.Errorf("no response on connection %d", i)
+			}
+		}
+		if !getsLarge(slow) {
+			t.Error("the slow client is disconnected")
+		}
+		s.stop(t)
+	})
+}
+
+// TestReadWaitsTwice: for the turn, and then for room, because its response grows.
+func TestReadWaitsTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startServer(func(c *ServerConfig) {
+			serveLarge(nil)(c)
+			rest := c.Handler
+			c.Handler = handlerFunc(func(ctx context.Context, r *Request) kmsg.Response {
+				r.Builder.Try(modestBytes)
+				return rest.Handle(ctx, r)
+			})
+		})
+		first := s.ask(brokerRequest(largeRead, 1))
+		s.limits.buildSlot <- struct{}{}
+		second := s.ask(brokerRequest(largeRead, 1))
+		<-s.limits.buildSlot
+		synctest.Wait()
+		if len(s.limits.roomSlot) != 1 || len(s.limits.buildSlot) != 0 {
+			t.Error("the read does not wait for room, or keeps the turn")
+		}
+		if !getsLarge(first) || !getsLarge(second) {
+			t.Error("a large response is incomplete")
+		}
+		s.stop(t)
+	})
 }
 
 // TestPostponedRequestHoldsUpNoOther: it needs none of maxDecodingBytes, and a closed server does not wait for it.

@@ -69,7 +69,8 @@ type Limits struct {
 
 	buildSlot      chan struct{} // has a token while a connection has the turn of Builder
 	retrySlot      chan struct{} // has a token while a postponed request awaits that turn
-	waitingResults atomic.Int32  // the connections in Builder.Await
+	roomSlot       chan struct{} // has a token while a connection waits for clients to make room for its response
+	waitingResults atomic.Int32  // the connections that wait for room in Builder.Await
 
 	turns            turns        // at reading and writing payloads
 	payloadsInFlight atomic.Int32 // see beginFlight
@@ -85,6 +86,7 @@ func NewLimits(maxConnections, maxPerIP int) *Limits {
 		cpuSlots:  make(chan struct{}, halfOfProcessors),
 		buildSlot: make(chan struct{}, 1),
 		retrySlot: make(chan struct{}, 1),
+		roomSlot:  make(chan struct{}, 1),
 		turns:     turns{perQueue: halfOfProcessors, queues: map[queueKey]*turnQueue{}},
 	}
 	if maxConnections > 0 {

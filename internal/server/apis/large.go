@@ -24,14 +24,14 @@ func (c *Controller) respond(ctx context.Context, r *wire.Request, forwarded boo
 	}
 	var size responsesize.Counter
 	size.Add(response)
-	if size.Large() && !r.Builder.Await() {
+	if size.Large() && !r.Builder.Await(size.Bytes()) {
 		return nil
 	}
 	return response
 }
 
-// postponed reports whether a handler that only reads must stop, because its response has become large and it is not
-// its turn. The handler is then called again in its turn.
+// postponed reports whether a handler that only reads must stop, because its response has become large and it lacks
+// the turn or the room. The handler is then called again.
 func (c *client) postponed(size *responsesize.Counter) bool {
-	return size.Large() && c.builder != nil && !c.builder.Try()
+	return size.Large() && c.builder != nil && !c.builder.Try(size.Bytes())
 }
