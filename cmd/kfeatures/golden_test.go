@@ -349,8 +349,10 @@ func levelOf(t testing.TB, text string) int16 {
 // check compares a request with the recorded one, or if there is none with the output of the case.
 func (p *player) check(t *testing.T) {
 	for _, n := range []*nodetest.Fake{p.broker, p.controller} {
-		if n.Requests(kmsg.Metadata) != nil {
-			t.Error("it asks for Metadata")
+		for _, q := range n.Requests(kmsg.Metadata) {
+			if topics := q.(*kmsg.MetadataRequest).Topics; topics == nil || len(topics) > 0 {
+				t.Error("it asks for the Metadata of topics")
+			}
 		}
 	}
 	asked := append(p.broker.Requests(kmsg.UpdateFeatures), p.controller.Requests(kmsg.UpdateFeatures)...)

@@ -1,8 +1,8 @@
 // Package nss explains why a host name that Kafka resolves may not resolve for a static program.
 //
 // Java asks the C library, which loads the modules of the Name Service Switch that /etc/nsswitch.conf lists. A static
-// program cannot load them, so it knows only /etc/hosts and the DNS. For example, many machines have their own name only
-// from the module myhostname. The package guesses no address, because a wrong one could lead to another node.
+// program cannot load them, so it knows only /etc/hosts and the DNS. For example, many machines have their own name
+// only from the module myhostname. The package guesses no address, because a wrong one could lead to another node.
 package nss
 
 import (

@@ -39,7 +39,7 @@ func (p path) checkUse(use Use) error {
 			fmt.Sprintf("have it issued again with %s in its %s", value, extension))
 	}
 	switch {
-	case use == Any:
+	case use == Any, len(p.links) == 0: // without links, the leaf itself is one of the system's CAs
 		return nil
 	case !allowsKeyUsage(leaf, use.key):
 		return lacks("key usage", use.keyName)

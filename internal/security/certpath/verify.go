@@ -75,7 +75,10 @@ func (a *Anchors) build(chain []*x509.Certificate, use Use, now time.Time) ([]pa
 		options.KeyUsages = []x509.ExtKeyUsage{x509.ExtKeyUsageAny} // checkUse checks that of the leaf
 	}
 	for _, c := range chain[1:] {
-		options.Intermediates.AddCert(a.forGo(c))
+		if a != nil { // the constraints of a system's CA apply as in Go, and not to the common name of another CA
+			c = a.forGo(c)
+		}
+		options.Intermediates.AddCert(c)
 	}
 	built, err := a.forGo(chain[0]).Verify(options)
 	var paths []path

@@ -63,10 +63,7 @@ func (w *levelWait) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n, err = c.discovery.behindProxy(ctx, n)
-	if err != nil {
-		return err
-	}
+	n = c.discovery.behindProxy(ctx, n)
 	if len(n.members()) == 0 {
 		return pendingf("%v knows no nodes", n)
 	}

@@ -25,12 +25,8 @@ func (d *discovery) named(ctx context.Context, id int32) (Node, error) {
 	if err != nil {
 		return Node{}, err
 	}
-	n, err = d.behindProxy(ctx, n)
-	if err != nil {
-		return Node{}, err
-	}
 	var known []string
-	for _, m := range n.members() {
+	for _, m := range d.behindProxy(ctx, n).members() {
 		if m.ID == id {
 			return d.locate(ctx, m)
 		}
@@ -97,18 +93,16 @@ func (d *discovery) locate(ctx context.Context, n Node) (Node, error) {
 
 // behindProxy returns n with the addresses of the brokers that it gives to clients. A proxy such as kafka-proxy puts
 // its own addresses into Metadata, but not into DescribeCluster. Metadata has no fenced brokers, so they keep theirs.
-func (d *discovery) behindProxy(ctx context.Context, n Node) (Node, error) {
+// So do all brokers if the request fails.
+func (d *discovery) behindProxy(ctx context.Context, n Node) Node {
 	if d.options.Controllers {
-		return n, nil
+		return n
 	}
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = []kmsg.MetadataRequestTopic{} // nil would ask for all
-	r, err := send(ctx, d, n, idempotentRequest,
-		func(ctx context.Context, client *remote.Client) (*kmsg.MetadataResponse, error) {
-			return remote.Query[*kmsg.MetadataResponse](ctx, client, q)
-		})
+	r, err := remote.Query[*kmsg.MetadataResponse](ctx, d.connections.of(n), q)
 	if err != nil {
-		return n, err
+		return n
 	}
 	inMetadata := map[int32]kmsg.MetadataResponseBroker{}
 	for _, b := range r.Brokers {
@@ -123,7 +117,7 @@ func (d *discovery) behindProxy(ctx context.Context, n Node) (Node, error) {
 		}
 	}
 	n.cluster = &cluster
-	return n, nil
+	return n
 }
 
 // whileActive returns a context that ends when another controller has replaced n, if n is the active one. A frozen

@@ -79,7 +79,7 @@ func TestChangeGoesOnlyToTheAskedCluster(t *testing.T) {
 			nodeAtAdvertised{refusal: kerr.UnsupportedVersion, fetchCode: raft.InconsistentClusterID},
 			"leads to another cluster"},
 		"a cluster below 3.7-IV0 that does not let the user fetch": {
-			nodeAtAdvertised{refusal: kerr.UnsupportedVersion, fetchCode: denied}, "does not report its cluster id"},
+			nodeAtAdvertised{refusal: kerr.UnsupportedVersion, fetchCode: denied}, "does not show its cluster id"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			nodes := network{"c1:1": speaks(t, controllerAPIs, test.node.respond), "c2:1": followerOf1(t)}
@@ -95,6 +95,19 @@ func TestChangeGoesOnlyToTheAskedCluster(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The user may see the id of the cluster behind the tunnel, so a node that denies it may belong to another one.
+func TestDenialBehindTunnel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		denial := kerr.ClusterAuthorizationFailed
+		other := &nodeAtAdvertised{refusal: denial, fetchCode: raft.Code(denial.Code)}
+		nodes := network{"c1:1": speaks(t, controllerAPIs, other.respond), "tunnel:1": followerOf1(t)}
+		_, err := newTalk(t, nodes, "tunnel:1", true).Features().Describe(t.Context(), AnyNode)
+		if err == nil || !strings.Contains(err.Error(), "may belong to another cluster") {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 // The first connection shows the right id, and breaks. The address then leads to another cluster.
@@ -124,11 +137,13 @@ func TestStatusThroughTunnel(t *testing.T) {
 		for _, otherRuns := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
 				m := newModel(t)
+				m.localVoters = true
 				tunnel := asked[:1] + "-tunnel:1"
 				nodes := network{tunnel: m.network()[asked]}
 				other := &nodeAtAdvertised{clusterID: "other"}
 				if otherRuns {
 					nodes["c1:1"] = speaks(t, controllerAPIs, other.respond)
+					nodes["localhost:1"] = nodes["c1:1"]
 					nodes["b5:1"] = speaks(t, append(controllerAPIs, int16(kmsg.Metadata)), other.respond)
 				}
 				q := HealthQuestion{Requirements: health.Requirements{Partitions: true}}

@@ -57,6 +57,14 @@ func (n Node) other(id int32, address string) Node {
 	return Node{ID: id, Address: address, cluster: n.cluster, member: member}
 }
 
+// mayBeTunnel reports whether the cluster was asked at an address that it does not advertise.
+func (n Node) mayBeTunnel() bool {
+	asked := normalAddress(n.askedAt())
+	return !slices.ContainsFunc(n.cluster.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool {
+		return normalAddress(hostport.Join(b.Host, b.Port)) == asked
+	})
+}
+
 // members returns the brokers, or the controllers, that the node knows.
 func (n Node) members() []Node {
 	var out []Node
@@ -64,11 +72,10 @@ func (n Node) members() []Node {
 		out = append(out, n.other(b.NodeID, hostport.Join(b.Host, b.Port)))
 	}
 	slices.SortFunc(out, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
-	asked := normalAddress(n.askedAt())
-	isAdvertised := slices.ContainsFunc(out, func(m Node) bool { return normalAddress(m.Address) == asked })
+	mayBeTunnel := n.mayBeTunnel()
 	listsControllers := remote.EndpointType(n.cluster.EndpointType) == remote.Controller
 	for _, m := range out {
-		m.member.MayBeNamer = !isAdvertised
+		m.member.MayBeNamer = mayBeTunnel
 		m.member.Leads = listsControllers && m.ID == n.cluster.ControllerID
 	}
 	return out

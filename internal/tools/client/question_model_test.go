@@ -36,6 +36,7 @@ type model struct {
 	onZooKeeper []int32 // brokers that use ZooKeeper
 	rolledBack  int32   // one of them that is fenced, and no longer fetches
 
+	localVoters bool                     // DescribeQuorum has the addresses localhost:1 and so on
 	noEndpoints bool                     // DescribeQuorum has no addresses
 	refusals    map[kmsg.Key]*kerr.Error // of the brokers; that of DescribeConfigs is for topics
 	hidesTopic  bool                     // the user may not describe t
@@ -178,8 +179,13 @@ func (m *model) describeQuorum() kmsg.Response {
 		}
 		p.CurrentVoters = append(p.CurrentVoters, replica(id))
 		if !m.noEndpoints {
+			listener := kmsg.DescribeQuorumResponseNodeListener{Name: "CONTROLLER", Host: fmt.Sprint("c", id), Port: 1}
+			if m.localVoters {
+				listener.Host = "localhost"
+				listener.Port = uint16(id)
+			}
 			r.Nodes = append(r.Nodes, kmsg.DescribeQuorumResponseNode{NodeID: id,
-				Listeners: []kmsg.DescribeQuorumResponseNodeListener{{Name: "CONTROLLER", Host: fmt.Sprint("c", id), Port: 1}}})
+				Listeners: []kmsg.DescribeQuorumResponseNodeListener{listener}})
 		}
 	}
 	for _, id := range modelBrokers {

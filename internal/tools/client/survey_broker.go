@@ -79,9 +79,7 @@ func (s *surveyor) findCaughtUpBroker(ctx context.Context, asked Node) (_ Node, 
 	if broker, found := s.firstCaughtUp(ctx, []Node{asked}); found {
 		return broker, true
 	}
-	if proxied, err := s.cluster.discovery.behindProxy(ctx, asked); err == nil { // otherwise asked has failed
-		asked = proxied
-	}
+	asked = s.cluster.discovery.behindProxy(ctx, asked)
 	var others []Node
 	for _, address := range s.cluster.options.Bootstrap {
 		others = append(others, asked.other(unknownID, address))
@@ -165,11 +163,7 @@ func (s *surveyor) addBrokers(ctx context.Context, broker Node) error {
 		n.BrokerAddress = evidence.Of(hostport.Join(b.Host, b.Port))
 	}
 	broker.cluster = r
-	broker, err = s.cluster.discovery.behindProxy(ctx, broker)
-	if err != nil {
-		return err
-	}
-	for _, m := range broker.members() {
+	for _, m := range s.cluster.discovery.behindProxy(ctx, broker).members() {
 		s.view.Node(m.ID).BrokerListeners = []string{m.Address}
 		s.addresses[m.ID] = []Node{m}
 	}

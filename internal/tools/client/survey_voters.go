@@ -93,8 +93,11 @@ func samePort(a, b string) bool {
 // ApiVersions before SASL, so no password is sent. Plain text goes first: a listener without TLS would take a TLS
 // handshake for a request of 369 MB.
 func (s *surveyor) probeWithoutCredentials(ctx context.Context, voter Node) (health.Outcome, string) {
-	if s.cluster.options.Settings.Security.Mechanism() != nil {
-		voter.member = nil // before SASL, a node takes a request for its cluster id for a failed authentication
+	// A secured listener logs a request for its cluster id as a failed authentication, or as a denial. That is worth it
+	// only where another cluster is likely.
+	mayBeOtherCluster := voter.mayBeTunnel() && health.IsMachineLocal(voter.Address)
+	if !mayBeOtherCluster {
+		voter.member = nil
 	}
 	outcome, reason := s.probe(ctx, voter, nil)
 	if outcome != health.Rejected || s.cluster.options.Settings.Security.TLS("") == nil {

@@ -119,7 +119,7 @@ func (v *View) pointsAtLeader(follower Probe) bool {
 		}
 		_, leaderPort, _ := net.SplitHostPort(leader.Address)
 		// If the leader has a loopback address too, the whole cluster runs on one machine.
-		isLeadersLocalPort := IsLocalhost(follower.Address) && port == leaderPort && !isMachineLocal(leader.Address)
+		isLeadersLocalPort := IsLocalhost(follower.Address) && port == leaderPort && !IsMachineLocal(leader.Address)
 		if leader.Address == follower.Address || isLeadersLocalPort {
 			return true
 		}
@@ -135,9 +135,9 @@ func IsLocalhost(address string) bool {
 	return slices.Contains([]string{"localhost", "127.0.0.1", "127.0.1.1", "::1"}, strings.ToLower(host))
 }
 
-// isMachineLocal reports whether other machines cannot reach host:port. Unlike IsLocalhost, it counts every loopback
+// IsMachineLocal reports whether other machines cannot reach host:port. Unlike IsLocalhost, it counts every loopback
 // address.
-func isMachineLocal(address string) bool {
+func IsMachineLocal(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	return IsLocalhost(address) || net.ParseIP(host).IsLoopback()
 }

@@ -57,11 +57,12 @@ func (p *peer) note(since connectionNumber, change func(*identity)) {
 var (
 	errReconnected = &Failure{Cause: Disconnected, Reason: reasonClosed, Unsent: true, Err: wire.ErrDisconnected}
 	errOtherNode   = &Failure{Reason: "the connection leads to another node", Unsent: true}
-	errHidesID     = &Failure{Reason: "it does not report its cluster id yet", Unsent: true}
+	errHidesID     = &Failure{Reason: "it does not show its cluster id, so it may belong to another cluster", Unsent: true}
 )
 
-// As returns a client that shares the connection of c, but sends its requests only to the cluster of m. A node that does
-// not show its cluster id passes, because the user may lack the permission, or the node may not have an id yet.
+// As returns a client that shares the connection of c, but sends its requests only to the cluster of m. A node that
+// does not show its cluster id usually passes, because the user may lack the permission, or the node may have no id
+// yet. checkCluster has the exceptions.
 func (c *Client) As(m Member) *Client {
 	checked := *c
 	checked.member = &m
@@ -122,12 +123,15 @@ func (c *Client) checkCluster(ctx context.Context, m Member, t EndpointType) err
 
 	// A controller describes its cluster only from 3.7-IV0 on, and to a user with the ALTER permission.
 	code, err := c.probeClusterID(ctx, m.ClusterID)
+	isDenied := errors.Is(refusal, kerr.ClusterAuthorizationFailed)
 	switch {
 	case err != nil:
 		return err
 	case code == raft.InconsistentClusterID:
 		return otherCluster(m, "another cluster")
-	case errors.Is(refusal, kerr.ClusterAuthorizationFailed): // each change needs that permission too
+	case isDenied && m.MayBeNamer: // the cluster behind the tunnel has shown its id to this user
+		return errHidesID
+	case isDenied: // each change needs that permission too
 		pass()
 	case m.Leads: // a controller has named it, so its own cluster is at 3.7-IV0 or newer
 		return errHidesID
