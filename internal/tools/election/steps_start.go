@@ -73,6 +73,9 @@ func (p Plan) startSteps(in Invocation, warning string) []Step {
 	start := fmt.Sprintf("Start %s on the old disks, and run this command again. "+
 		"A replica that is down may have the longest log of %s.",
 		problem.Named("broker", down), p.counted())
+	if len(down) > 1 { // the next run can read the first broker's logs, and may stop it before Kafka elects a shorter one
+		start += " Start one broker at a time, and run the command after each start."
+	}
 	if len(unlisted) > 0 {
 		start += " If format --auto holds a broker, add the --lost-disks list that it prints instead."
 	}
