@@ -101,6 +101,8 @@ func (q *quorum) respond(id int32, r kmsg.Request) kmsg.Response {
 			leader = -1
 		}
 		return nodetest.ClusterResponse(leader, ports)
+	case *kmsg.MetadataRequest:
+		return r.ResponseKind()
 	case *kmsg.UpdateFeaturesRequest:
 		out := kmsg.NewPtrUpdateFeaturesResponse()
 		out.ErrorMessage = kmsg.StringPtr("")

@@ -265,7 +265,10 @@ func newPlayer(t *testing.T, c goldenCase, network *nodetest.Network) *player {
 		&nodetest.Fake{Respond: func(q kmsg.Request) kmsg.Response { return p.respond(brokerPort, q) }})
 	p.controller = network.StartFake(t,
 		&nodetest.Fake{Respond: func(q kmsg.Request) kmsg.Response { return p.respond(controllerPort, q) }})
-	// The Java client asks brokers for Metadata, kfeatures for DescribeCluster.
+	// The Java client asks brokers only for Metadata, kfeatures also for DescribeCluster.
+	p.responses[brokerPort][kmsg.Metadata.Int16()] = &kmsg.MetadataResponse{
+		Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1, Host: "127.0.0.1", Port: p.broker.Port()}},
+	}
 	p.responses[brokerPort][kmsg.DescribeCluster.Int16()] = nodetest.ClusterResponse(1,
 		map[int32]int32{1: p.broker.Port()})
 	cluster := p.responses[controllerPort][kmsg.DescribeCluster.Int16()].(*kmsg.DescribeClusterResponse)

@@ -141,7 +141,7 @@ func (m *host) poll(ctx context.Context, address string) {
 		own := m.machine.Status()
 		m.mu.Unlock()
 		r := ask(ctx, c, address, own, cmp.Or(m.required, own.ClusterID))
-		if ctx.Err() != nil {
+		if hasEnded(ctx) {
 			return // keep the previous report, which explains the wait better than a cancellation
 		}
 		m.mu.Lock()
@@ -316,7 +316,7 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 	}
 	view, err := m.joining.inspect(ctx, r)
 	if err != nil {
-		if ctx.Err() == nil || m.obstacle == nil { // the last obstacle explains the wait better than a cancellation
+		if !hasEnded(ctx) || m.obstacle == nil { // the last obstacle explains the wait better than a cancellation
 			m.postpone(m.joining.silentLeader(r, err))
 		}
 		return false, nil

@@ -52,10 +52,10 @@ func (q Quorum) identify(ctx context.Context, timeout time.Duration) (identity, 
 		if err := hopeless(all); err != nil {
 			return identity{}, err
 		}
-		if ctx.Err() == nil || waits == nil { // the last round explains the wait better than a cancellation
+		if !hasEnded(ctx) || waits == nil { // the last round explains the wait better than a cancellation
 			waits = waitsForID(all)
 		}
-		if ctx.Err() == nil {
+		if !hasEnded(ctx) {
 			reporter.report(waits)
 		}
 		if !wire.Sleep(ctx, pause) {
