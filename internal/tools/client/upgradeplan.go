@@ -13,20 +13,21 @@ import (
 //
 // With wait or a timeout, it makes new plans while it awaits voters: see health.Holdup. A blocked plan is no failure,
 // so the last one stands if that wait fails. Only addresses that turn out to be several clusters are still an error.
-func PlanLatest(ctx context.Context, c *Cluster, wait bool) (*health.Plan, *health.View, error) {
+// A dry run awaits only voters that have no registration at all.
+func PlanLatest(ctx context.Context, c *Cluster, wait, dryRun bool) (*health.Plan, *health.View, error) {
 	survey := UpgradeSurvey("find the newest release")
 	v, _, err := survey.Run(ctx, c)
 	if err != nil {
 		return nil, nil, err
 	}
-	plan, err := planLatest(ctx, c, v)
+	plan, err := planLatest(ctx, c, v, dryRun)
 	if err != nil || !c.waitsForVoters(wait) || awaited(c, plan) == "" {
 		return plan, v, err
 	}
 	var planErr error
 	survey.Pending = func(newView *health.View) string {
 		var newPlan *health.Plan
-		newPlan, planErr = planLatest(ctx, c, newView)
+		newPlan, planErr = planLatest(ctx, c, newView, dryRun)
 		if planErr != nil {
 			return ""
 		}
@@ -53,7 +54,7 @@ func awaited(c *Cluster, plan *health.Plan) string {
 	return plan.Awaited + c.releaseHint()
 }
 
-func planLatest(ctx context.Context, c *Cluster, v *health.View) (*health.Plan, error) {
+func planLatest(ctx context.Context, c *Cluster, v *health.View, dryRun bool) (*health.Plan, error) {
 	if split := v.Split(); split != nil {
 		return nil, split
 	}
@@ -62,7 +63,11 @@ func planLatest(ctx context.Context, c *Cluster, v *health.View) (*health.Plan, 
 		return nil, err
 	}
 	planner := health.Planner{View: v}
-	return planner.Latest(targets), nil
+	plan := planner.Latest(targets)
+	if dryRun && !v.LacksRegistration(targets) {
+		plan.Awaited = ""
+	}
+	return plan, nil
 }
 
 // PreviewUpgrade returns the plan that kfeatures plan prints, and the view that it rests on. If release is nil, it
