@@ -20,7 +20,8 @@ var (
 		"A lone static voter does not listen"}
 	notInFstab = excuse{"a volume that /etc/fstab does not list", "format-auto.md",
 		"that `/etc/fstab` does not list"}
-	unseenTwin    = excuse{"a user may not see a live twin", "format-auto.md", "without DESCRIBE cannot see a live one"}
+	unseenTwin = excuse{"a user may not see a live twin", "format-auto.md",
+		"lacks DESCRIBE, `--auto` cannot see a running one"}
 	deletedLog    = excuse{"a deleted log before Kafka 4.4", "format-auto.md", "`__cluster_metadata-0` was deleted"}
 	untriedVoters = excuse{"the command reaches no voter", "monitoring.md", "if the command reaches no voter"}
 	staticTwin    = excuse{"two machines with the id of a static voter", "monitoring.md",

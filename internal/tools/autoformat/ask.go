@@ -24,13 +24,6 @@ import (
 // requestTimeout bounds a request with its connection.
 const requestTimeout = 10 * time.Second
 
-// hasEnded reports whether ctx has ended, or is about to. A connection with the same deadline may fail a moment
-// earlier, which says nothing about its peer.
-func hasEnded(ctx context.Context) bool {
-	deadline, hasDeadline := ctx.Deadline()
-	return ctx.Err() != nil || (hasDeadline && time.Until(deadline) <= 0)
-}
-
 // connector makes clients with the TLS and SASL settings of a node. The caller closes them.
 type connector func(address string) *remote.Client
 

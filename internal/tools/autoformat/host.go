@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/remote"
 )
 
 // The pause between two requests to an address doubles from minPause to maxPause. A new status ends it.
@@ -141,7 +142,7 @@ func (m *host) poll(ctx context.Context, address string) {
 		own := m.machine.Status()
 		m.mu.Unlock()
 		r := ask(ctx, c, address, own, cmp.Or(m.required, own.ClusterID))
-		if hasEnded(ctx) {
+		if remote.Expired(ctx) {
 			return // keep the previous report, which explains the wait better than a cancellation
 		}
 		m.mu.Lock()
@@ -316,7 +317,7 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 	}
 	view, err := m.joining.inspect(ctx, r)
 	if err != nil {
-		if !hasEnded(ctx) || m.obstacle == nil { // the last obstacle explains the wait better than a cancellation
+		if !remote.Expired(ctx) || m.obstacle == nil { // the last obstacle explains the wait better than a cancellation
 			m.postpone(m.joining.silentLeader(r, err))
 		}
 		return false, nil

@@ -52,10 +52,10 @@ func (q Quorum) identify(ctx context.Context, timeout time.Duration) (identity, 
 		if err := hopeless(all); err != nil {
 			return identity{}, err
 		}
-		if !hasEnded(ctx) || waits == nil { // the last round explains the wait better than a cancellation
+		if !remote.Expired(ctx) || waits == nil { // the last round explains the wait better than a cancellation
 			waits = waitsForID(all)
 		}
-		if !hasEnded(ctx) {
+		if !remote.Expired(ctx) {
 			reporter.report(waits)
 		}
 		if !wire.Sleep(ctx, pause) {

@@ -87,7 +87,7 @@ func (n *joiningNode) inspect(ctx context.Context, r report) (clusterView, error
 	}
 	view.quorum = evidence.Of(first)
 	err = n.watch(ctx, leader, first, &view)
-	if err != nil && !hasEnded(ctx) {
+	if err != nil && !remote.Expired(ctx) {
 		return clusterView{}, err
 	}
 	view.cutShort = err != nil

@@ -38,7 +38,7 @@ func (d *discovery) find(ctx context.Context) (Node, error) {
 	hasChoice := len(d.bootstrap) > 1 || d.connections.countIPs(ctx, d.bootstrap[0]) > 1
 	if hasChoice {
 		n, err := d.findWithin(ctx, slowAfter)
-		if !errors.Is(err, context.DeadlineExceeded) || expired(ctx) {
+		if !errors.Is(err, context.DeadlineExceeded) || remote.Expired(ctx) {
 			return n, err
 		}
 	}

@@ -44,7 +44,7 @@ func (d *discovery) explainLocalhost(ctx context.Context, leader Node, err error
 			return nil
 		}
 	}
-	if expired(ctx) {
+	if remote.Expired(ctx) {
 		return nil
 	}
 	return localhost

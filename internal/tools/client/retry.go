@@ -49,7 +49,7 @@ func (c *Cluster) retry(ctx context.Context, t task, attempt func(context.Contex
 		if slow, isSlow := errors.AsType[slowReadError](err); isSlow {
 			return t.readTooSlowly(slow, settings.Timeout)
 		}
-		cutShort := expired(ctx) && errors.Is(err, context.DeadlineExceeded)
+		cutShort := remote.Expired(ctx) && errors.Is(err, context.DeadlineExceeded)
 		if cutShort && last != nil {
 			return t.timedOut(last, settings.Timeout)
 		}
@@ -90,12 +90,6 @@ func unmark(err error) error {
 		return unmark(marked.error)
 	}
 	return err
-}
-
-// expired reports whether ctx has ended, or is about to: a timer with the same deadline may fire first.
-func expired(ctx context.Context) bool {
-	deadline, hasDeadline := ctx.Deadline()
-	return ctx.Err() != nil || (hasDeadline && time.Until(deadline) <= 0)
 }
 
 // reasons formats err as one line, without the "cannot ..." that it would repeat for each address.

@@ -115,7 +115,7 @@ func (s *surveyor) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if expired(ctx) { // requests have failed for lack of time, which says nothing about the nodes
+	if remote.Expired(ctx) { // requests have failed for lack of time, which says nothing about the nodes
 		return pendingf("not all nodes have responded yet: %w", context.DeadlineExceeded)
 	}
 	s.last = s.view

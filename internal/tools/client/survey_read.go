@@ -46,7 +46,7 @@ func (s *surveyor) readLog(ctx context.Context, q *health.Quorum) error {
 	switch {
 	case err == nil:
 		s.readTime += time.Since(start)
-	case s.retries(err) || expired(ctx):
+	case s.retries(err) || remote.Expired(ctx):
 		return err
 	default:
 		s.logErr = err

@@ -148,7 +148,7 @@ func (s *surveyor) probe(ctx context.Context, voter Node, secure remote.SecureFu
 		return health.Responded, ""
 	case endpointType == remote.Broker:
 		return health.Rejected, "a broker listens there"
-	case expired(ctx):
+	case remote.Expired(ctx):
 		return health.NoResponse, "no response in time"
 	}
 	f := remote.Classify(err)

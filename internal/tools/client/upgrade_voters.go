@@ -9,6 +9,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
 )
 
 // voterReportTime is how long a voter that fetches may take to register, and to report its versions to the leader.
@@ -157,7 +158,7 @@ func (w *voterWait) isBlockedForGood(ctx context.Context, c *Cluster) bool {
 	}
 	w.oldVoters = problem.Join(v.OldVoters(levels))
 	holdup := v.Holdup(levels)
-	if !holdup.Lasts && holdup.Voters == nil && !expired(ctx) {
+	if !holdup.Lasts && holdup.Voters == nil && !remote.Expired(ctx) {
 		w.release = 0
 	}
 	return holdup.Lasts

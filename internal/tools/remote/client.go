@@ -166,3 +166,10 @@ func (c *Client) limit(ctx context.Context) (_ context.Context, done func()) {
 		watch.Wait() // so that no report follows the response
 	}
 }
+
+// Expired reports whether ctx has ended, or is about to. A request with the same deadline may fail a moment earlier,
+// which says nothing about its node.
+func Expired(ctx context.Context) bool {
+	deadline, hasDeadline := ctx.Deadline()
+	return ctx.Err() != nil || (hasDeadline && time.Until(deadline) <= 0)
+}
