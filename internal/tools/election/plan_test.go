@@ -174,6 +174,14 @@ func stepsOf(t *testing.T, partitions []Partition, list string) string {
 	return strings.Join(lines, "\n")
 }
 
+// If two brokers start together, Kafka can elect the shorter log before the next run has read either.
+func TestBrokersStartOneAtATime(t *testing.T) {
+	steps := stepsOf(t, numbered(offline(down(1), down(2), down(3))), "3")
+	if !strings.Contains(steps, "Start brokers 1,2 ") || !strings.Contains(steps, "Start one broker at a time") {
+		t.Errorf("got\n%s", steps)
+	}
+}
+
 func TestStepsAndFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	partitions := numbered(
