@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/base/disk"
 	"kstorage/internal/cli"
 	"kstorage/internal/testing/nodetest"
 )
@@ -146,28 +145,4 @@ func TestSplitDuringTheWaitIsAnError(t *testing.T) {
 		got.require(t, 1, "the addresses are not one cluster")
 		got.requireWait(t, leaves)
 	})
-}
-
-func TestDryRunDoesNotWaitForTheStandby(t *testing.T) {
-	for command, exit := range map[string]int{"upgrade --latest": 0, "upgrade --release-version 4.4": 1} {
-		synctest.Test(t, func(t *testing.T) {
-			c := standbyOf41()
-			got := c.run(c.startBroker(t, 0), command+" --dry-run --timeout 30m")
-			got.require(t, exit, " 3 ")
-			got.requireWait(t, 0)
-		})
-	}
-}
-
-func TestDryRunWaitsForAFirstRegistration(t *testing.T) {
-	const delay = 25 * time.Second
-	for _, command := range []string{"upgrade --latest", "upgrade --release-version 4.4"} {
-		withRealQuorum(t, 3, func(t *testing.T, q *realQuorum) {
-			q.startTwoVoters("static", "4.1")
-			defer time.AfterFunc(delay, func() { q.voters[2].start(disk.OS) }).Stop()
-			got := q.withWaits(command + " --dry-run --timeout 1m")
-			got.require(t, 0, "metadata.version can be upgraded")
-			got.requireWait(t, delay)
-		})
-	}
 }

@@ -87,7 +87,7 @@ func (s *session) raise(
 
 // upgradeToLatest is upgrade --latest.
 func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster *client.Cluster) error {
-	plan, v, err := client.PlanLatest(ctx, cluster, o.wait.On, o.dryRun.On)
+	plan, v, err := client.PlanLatest(ctx, cluster, o.wait.On)
 	if err != nil {
 		return err
 	}

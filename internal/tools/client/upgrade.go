@@ -64,10 +64,7 @@ type Raise struct {
 // PlanLatest.
 func (r Raise) Run(ctx context.Context, c *Cluster, v *health.View) Outcome {
 	send := func() Outcome { return r.send(ctx, c.Features(), v) }
-	wait := voterWait{
-		cluster: c, levels: r.Levels, kind: Upgrade, wait: r.Wait, dryRun: r.ValidateOnly, send: send,
-		release: r.newRelease(v),
-	}
+	wait := voterWait{cluster: c, levels: r.Levels, kind: Upgrade, wait: r.Wait, send: send, release: r.newRelease(v)}
 	return wait.run(ctx)
 }
 

@@ -37,7 +37,6 @@ type voterWait struct {
 	levels  []features.Level
 	kind    UpgradeType
 	wait    bool           // the user has passed --wait
-	dryRun  bool           // an old registration is then a result, and no reason to wait
 	send    func() Outcome // sends the update that the user has asked for
 
 	// release is the metadata.version of the release that the nodes need for the levels. It is 0 if no older release
@@ -89,7 +88,7 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 // awaits reports whether a refusal may end when the leader has heard from each voter. A voter that restarts with a new
 // release has its old registration until then.
 func (w *voterWait) awaits(refusal error) bool {
-	mayBeOutdated := w.usesFullTimeout() && !w.dryRun && w.release != 0 && lacksLevel(refusal)
+	mayBeOutdated := w.usesFullTimeout() && w.release != 0 && lacksLevel(refusal)
 	return mayBeOutdated || awaitsVoter(refusal)
 }
 

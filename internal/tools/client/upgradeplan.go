@@ -13,21 +13,20 @@ import (
 //
 // With wait or a timeout, it makes new plans while it awaits voters: see health.Holdup. A blocked plan is no failure,
 // so the last one stands if that wait fails. Only addresses that turn out to be several clusters are still an error.
-// A dry run awaits only voters that have no registration at all.
-func PlanLatest(ctx context.Context, c *Cluster, wait, dryRun bool) (*health.Plan, *health.View, error) {
+func PlanLatest(ctx context.Context, c *Cluster, wait bool) (*health.Plan, *health.View, error) {
 	survey := UpgradeSurvey("find the newest release")
 	v, _, err := survey.Run(ctx, c)
 	if err != nil {
 		return nil, nil, err
 	}
-	plan, err := planLatest(ctx, c, v, dryRun)
+	plan, err := planLatest(ctx, c, v)
 	if err != nil || !c.waitsForVoters(wait) || awaited(c, plan) == "" {
 		return plan, v, err
 	}
 	var planErr error
 	survey.Pending = func(newView *health.View) string {
 		var newPlan *health.Plan
-		newPlan, planErr = planLatest(ctx, c, newView, dryRun)
+		newPlan, planErr = planLatest(ctx, c, newView)
 		if planErr != nil {
 			return ""
 		}
@@ -54,7 +53,7 @@ func awaited(c *Cluster, plan *health.Plan) string {
 	return plan.Awaited + c.releaseHint()
 }
 
-func planLatest(ctx context.Context, c *Cluster, v *health.View, dryRun bool) (*health.Plan, error) {
+func planLatest(ctx context.Context, c *Cluster, v *health.View) (*health.Plan, error) {
 	if split := v.Split(); split != nil {
 		return nil, split
 	}
@@ -63,11 +62,7 @@ func planLatest(ctx context.Context, c *Cluster, v *health.View, dryRun bool) (*
 		return nil, err
 	}
 	planner := health.Planner{View: v}
-	plan := planner.Latest(targets)
-	if dryRun && !v.LacksRegistration(targets) {
-		plan.Awaited = ""
-	}
-	return plan, nil
+	return planner.Latest(targets), nil
 }
 
 // PreviewUpgrade returns the plan that kfeatures plan prints, and the view that it rests on. If release is nil, it

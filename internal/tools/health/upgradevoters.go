@@ -65,24 +65,15 @@ func (v *View) Holdup(levels []features.Level) (h Holdup) {
 	for _, n := range v.members() {
 		_, hasUnsupported := n.firstUnsupported(levels)
 		isOld := hasUnsupported || v.keepsStatic(n, levels)
+		isUnregistered := v.Votes(n.ID) && v.HasAllRegistrations.IsYes() && n.Newest.IsUnknown()
 		switch {
 		case isOld && !v.mayRenewRegistration(n):
 			return Holdup{Lasts: true}
-		case isOld, v.isUnregisteredVoter(n):
+		case isOld, isUnregistered:
 			h.Voters = append(h.Voters, n.ID)
 		}
 	}
 	return h
-}
-
-func (v *View) isUnregisteredVoter(n *Node) bool {
-	return v.Votes(n.ID) && v.HasAllRegistrations.IsYes() && n.Newest.IsUnknown()
-}
-
-// LacksRegistration reports whether the view, or the refusal of a target, shows a voter that has never registered.
-func (v *View) LacksRegistration(targets []*Target) bool {
-	isRefused := slices.ContainsFunc(targets, func(t *Target) bool { return t.LacksRegistration })
-	return isRefused || slices.ContainsFunc(v.members(), v.isUnregisteredVoter)
 }
 
 // mayRenewRegistration reports whether a node is a voter that may be about to register with a newer release.
