@@ -70,7 +70,7 @@ func newPlacer(l layout) *placer {
 
 // place returns the replicas of each partition of a new topic.
 func (p *placer) place(partitions int) [][]int32 {
-	assignment, err := placement.Place(partitions, replicationFactor, p.brokers, p.random.IntN)
+	assignment, err := placement.NewCluster(p.brokers).Place(partitions, replicationFactor, p.random.IntN)
 	if err != nil {
 		panic(err) // each layout has enough brokers
 	}

@@ -47,7 +47,7 @@ func rackedCluster(b *testing.B) *world {
 		for name, value := range map[string]string{minInSyncReplicas: "2", "retention.ms": "86400000"} {
 			d.apply(&record.Config{ResourceType: config.OfTopic, ResourceName: topic.Name, Name: name, Value: &value})
 		}
-		assignments, err := placement.Place(partitions, 3, usable, random.IntN)
+		assignments, err := placement.NewCluster(usable).Place(partitions, 3, random.IntN)
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -3,6 +3,7 @@ package controller
 import (
 	"cmp"
 	"io"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -66,6 +67,9 @@ type Controller struct {
 	sessions        map[int32]session // by broker id; each belongs to a registered broker
 	buckets         buckets           // of mutation quotas
 
+	// hosts caches findHosts, whose result changes only with a record about a registration.
+	hosts func() *placement.Cluster
+
 	began  raft.Millis // the time of New
 	ticked raft.Millis // the time of the last Tick
 	early  earlyFencing
@@ -99,6 +103,7 @@ func New(cfg Config, image *metadata.Image, now raft.Millis, transactionOpen boo
 		ticked:          now,
 		tasks:           periodicTasks(cfg, now),
 	}
+	c.hosts = sync.OnceValue(c.findHosts)
 	for _, b := range image.Brokers() {
 		if !b.Fenced {
 			c.sessions[b.ID] = newSession(b.Epoch, now)
@@ -208,6 +213,9 @@ func (c *Controller) Appended(d *Draft) {
 		case *record.UnregisterBroker:
 			delete(c.sessions, r.BrokerID)
 		}
+	}
+	if len(d.brokers) > 0 {
+		c.hosts = sync.OnceValue(c.findHosts)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/placement"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
 )
@@ -33,8 +34,8 @@ type Draft struct {
 	brokers    []record.Record // the records about registrations, from which Appended updates the sessions
 	nameBytes  int             // the size of the resource names in all ConfigRecords so far
 
-	sessions  map[int32]session // the Controller's; read only
-	inherited *inherited        // shared with the Controller until a server's configuration changes
+	hosts     func() *placement.Cluster // the Controller's, without the records of the draft
+	inherited *inherited                // shared with the Controller until a server's configuration changes
 
 	invalidQuotas      invalidNames[*record.ClientQuota]
 	invalidCredentials invalidNames[*record.UserScramCredential]
@@ -49,8 +50,8 @@ func (c *Controller) draft(nextOffset raft.Offset) *Draft {
 	level := c.image.MetadataVersion()
 	return &Draft{
 		Base: nextOffset, image: c.image.Clone(), level: level, cfg: &c.cfg, inherited: c.inherited,
-		sessions: c.sessions,
-		withELR:  level.SupportsEligibleReplicas() && c.image.FeatureLevel(metadata.EligibleReplicasFeature) > 0,
+		hosts:   c.hosts,
+		withELR: level.SupportsEligibleReplicas() && c.image.FeatureLevel(metadata.EligibleReplicasFeature) > 0,
 	}
 }
 

@@ -325,9 +325,23 @@ func (d *Draft) checkReplicas(brokers []int32) apiError {
 
 // place chooses the brokers of new partitions.
 func (d *Draft) place(partitions, replicas int) ([][]int32, error) {
+	hosts := d.hosts()
+	const (
+		partitionBytes = 80 // of a record without replicas
+		replicaBytes   = 24 // the broker twice, and its directory
+	)
+	sizeBytes := len(d.encoded) + partitions*(partitionBytes+replicas*replicaBytes)
+	if replicas <= hosts.Len() && sizeBytes > record.MaxBatchBytes {
+		return nil, errors.New("all new replicas together are too many for one request")
+	}
+	return hosts.Place(partitions, replicas, d.cfg.RandomIndex)
+}
+
+// findHosts returns the brokers that can get new replicas.
+func (c *Controller) findHosts() *placement.Cluster {
 	var list []placement.Broker
-	for _, b := range d.image.Brokers() {
-		s, ok := d.sessions[b.ID]
+	for _, b := range c.image.Brokers() {
+		s, ok := c.sessions[b.ID]
 		shuttingDown := ok && s.shutdownOffset >= 0
 		if shuttingDown || !b.TakesReplicas() {
 			continue
@@ -340,14 +354,7 @@ func (d *Draft) place(partitions, replicas int) ([][]int32, error) {
 		}
 		list = append(list, host)
 	}
-	const (
-		partitionBytes = 80 // of a record without replicas
-		replicaBytes   = 24 // the broker twice, and its directory
-	)
-	if replicas <= len(list) && len(d.encoded)+partitions*(partitionBytes+replicas*replicaBytes) > record.MaxBatchBytes {
-		return nil, errors.New("all new replicas together are too many for one request")
-	}
-	return placement.Place(partitions, replicas, list, d.cfg.RandomIndex)
+	return placement.NewCluster(list)
 }
 
 // addPartitions adds partitions to a topic, whose replicas are on the given brokers. The active ones are in sync.

@@ -149,6 +149,41 @@ func TestPlace(t *testing.T) {
 	}
 }
 
+// TestPlaceFollowsBrokers: the controller caches the brokers for new replicas, so each change of them must show.
+func TestPlaceFollowsBrokers(t *testing.T) {
+	w := newTopicsWorld(t)
+	w.createTopics(newTopic("led", 3, 3)) // so that a shutdown takes more than one heartbeat
+	unregister := &kmsg.UnregisterBrokerRequest{BrokerID: 4}
+	for _, step := range []struct {
+		name           string
+		change         func()
+		hosts, leaders []int32
+	}{
+		{"no change", func() {}, []int32{1, 2, 3, 4}, []int32{1, 2, 3}},
+		{"a registration", func() { w.register(5, 1) }, []int32{1, 2, 3, 4, 5}, []int32{1, 2, 3}},
+		{"an unfencing", func() { w.setFenced(false, 5) }, []int32{1, 2, 3, 4, 5}, []int32{1, 2, 3, 5}},
+		{"an unregistration", func() { w.handle(unregister) }, []int32{1, 2, 3, 5}, []int32{1, 2, 3, 5}},
+		{"a shutdown", func() { w.requestShutdown(1) }, []int32{2, 3, 5}, []int32{2, 3, 5}},
+		{"a fencing", func() { w.setFenced(true, 2) }, []int32{2, 3, 5}, []int32{3, 5}},
+	} {
+		step.change()
+		d := w.c.draft(w.end)
+		lists, err := d.place(len(step.leaders), d.hosts().Len())
+		if err != nil {
+			t.Fatalf("%s: %v", step.name, err)
+		}
+		var leaders []int32
+		for _, list := range lists {
+			leaders = append(leaders, list[0])
+		}
+		slices.Sort(leaders)
+		hosts := slices.Sorted(slices.Values(lists[0]))
+		if !slices.Equal(hosts, step.hosts) || !slices.Equal(leaders, step.leaders) {
+			t.Errorf("after %s: replicas on %v, leaders on %v", step.name, hosts, leaders)
+		}
+	}
+}
+
 // TestManyReplicas: few records can be too long for a batch too.
 func TestManyReplicas(t *testing.T) {
 	w := newTopicsWorld(t)

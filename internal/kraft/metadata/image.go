@@ -137,7 +137,7 @@ type Endpoint struct {
 func NewImage() *Image {
 	return &Image{
 		Offset: raft.Unknown, featuresOffset: raft.Unknown, nextProducerID: -1, owner: new(owner), aclIndex: new(prefixes),
-		tables: &tables{topics: newTopics()},
+		tables: newTables(),
 	}
 }
 

@@ -22,6 +22,14 @@ type tables struct {
 	tokens      btree.Map[string, *record.DelegationToken]     // by id
 }
 
+// smallDegree gives small nodes to the trees with an entry for each topic, because each request copies the nodes on the
+// path to its topic.
+const smallDegree = 8
+
+func newTables() *tables {
+	return &tables{topics: newTopics(), configs: *btree.NewMap[string, btree.Map[string, string]](smallDegree)}
+}
+
 // tablesOf returns the tables of an image.
 //
 // Go compiles all methods of a generic type again in each package that can see the type, which for these trees takes

@@ -64,10 +64,9 @@ type topics struct {
 }
 
 func newTopics() topics {
-	const degree = 8 // small nodes, because each request copies those on the path to its topic
 	return topics{
-		byID: btree.NewBTreeGOptions(topicEntry.less, btree.Options{Degree: degree, NoLocks: true}),
-		ids:  *btree.NewMap[string, uuid.UUID](degree),
+		byID: btree.NewBTreeGOptions(topicEntry.less, btree.Options{Degree: smallDegree, NoLocks: true}),
+		ids:  *btree.NewMap[string, uuid.UUID](smallDegree),
 	}
 }
 

@@ -25,6 +25,40 @@ type Broker struct {
 	Fenced bool
 }
 
+// Cluster has the brokers by rack. It never changes, so it serves any number of topics.
+type Cluster struct {
+	racks         []rackMembers
+	brokers, live int
+}
+
+// rackMembers has the sorted ids of a rack's brokers.
+type rackMembers struct{ fenced, live []int32 }
+
+// NewCluster sorts brokers into their racks. Unlike Kafka: racks go in name order, not in that of a hash map.
+func NewCluster(brokers []Broker) *Cluster {
+	c := &Cluster{brokers: len(brokers)}
+	brokers = slices.Clone(brokers)
+	slices.SortFunc(brokers, func(a, b Broker) int {
+		return cmp.Or(cmp.Compare(a.Rack, b.Rack), cmp.Compare(a.ID, b.ID))
+	})
+	for i, b := range brokers {
+		if i == 0 || b.Rack != brokers[i-1].Rack {
+			c.racks = append(c.racks, rackMembers{})
+		}
+		members := &c.racks[len(c.racks)-1]
+		if b.Fenced {
+			members.fenced = append(members.fenced, b.ID)
+		} else {
+			members.live = append(members.live, b.ID)
+			c.live++
+		}
+	}
+	return c
+}
+
+// Len returns the number of brokers.
+func (c *Cluster) Len() int { return c.brokers }
+
 // RandomIndex returns a random number from 0 to n-1.
 type RandomIndex func(n int) int
 
@@ -34,21 +68,21 @@ type refusal string
 func (e refusal) Error() string { return string(e) }
 
 // Place returns the brokers of each new partition, the preferred leader first.
-func Place(partitions, replicas int, brokers []Broker, random RandomIndex) ([][]int32, error) {
-	c := newRackList(brokers, random)
+func (c *Cluster) Place(partitions, replicas int, random RandomIndex) ([][]int32, error) {
+	turns := newRackList(c, random)
 	switch {
 	case replicas <= 0:
 		return nil, refusal(fmt.Sprintf("Invalid replication factor %d: the replication factor must be positive.", replicas))
 	case c.live == 0:
 		return nil, refusal("All brokers are currently fenced, or have all their log directories cordoned.")
-	case replicas > len(brokers):
+	case replicas > c.brokers:
 		return nil, refusal(fmt.Sprintf("The target replication factor of %d cannot be reached because only %d broker(s) "+
-			"are registered or some brokers have all their log directories cordoned.", replicas, len(brokers)))
+			"are registered or some brokers have all their log directories cordoned.", replicas, c.brokers))
 	}
 	all := make([]int32, 0, partitions*replicas)
 	lists := make([][]int32, partitions)
 	for i := range lists {
-		all = c.place(all, replicas)
+		all = turns.place(all, replicas)
 		lists[i] = all[i*replicas : len(all) : len(all)]
 	}
 	return lists, nil
@@ -76,25 +110,16 @@ type brokerList struct {
 	round   int // the last round in which next was called
 }
 
-// newRackList draws the random start of each list. Unlike Kafka: racks go in name order, not in that of a hash map.
-func newRackList(brokers []Broker, random RandomIndex) *rackList {
-	c := &rackList{random: random}
-	brokers = slices.Clone(brokers)
-	slices.SortFunc(brokers, func(a, b Broker) int {
-		return cmp.Or(cmp.Compare(a.Rack, b.Rack), cmp.Compare(a.ID, b.ID))
-	})
-	for i, b := range brokers {
-		if i == 0 || b.Rack != brokers[i-1].Rack {
-			r := rack{fenced: &brokerList{}, live: &brokerList{}}
-			c.racks = append(c.racks, r)
-			c.all = append(c.all, r.fenced, r.live)
+// newRackList draws the random start of each list.
+func newRackList(cluster *Cluster, random RandomIndex) *rackList {
+	c := &rackList{live: cluster.live, random: random}
+	for _, members := range cluster.racks {
+		r := rack{
+			fenced: &brokerList{brokers: slices.Clone(members.fenced)},
+			live:   &brokerList{brokers: slices.Clone(members.live)},
 		}
-		t := c.racks[len(c.racks)-1].fenced
-		if !b.Fenced {
-			t = c.racks[len(c.racks)-1].live
-			c.live++
-		}
-		t.brokers = append(t.brokers, b.ID)
+		c.racks = append(c.racks, r)
+		c.all = append(c.all, r.fenced, r.live)
 	}
 	for _, t := range c.all {
 		if len(t.brokers) > 0 {

@@ -22,9 +22,9 @@ func TestKafka(t *testing.T) {
 	for line := range strings.Lines(string(b)) {
 		cells := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		random := javarandom.New(int64(number(t, cells[0])))
-		brokers := parseBrokers(t, cells[1])
+		cluster := NewCluster(parseBrokers(t, cells[1]))
 		for i, want := range cells[4:] {
-			lists, err := Place(number(t, cells[2]), number(t, cells[3]), brokers, random)
+			lists, err := cluster.Place(number(t, cells[2]), number(t, cells[3]), random)
 			got := text(lists)
 			if err != nil {
 				got = err.Error()
@@ -83,7 +83,7 @@ func TestSpread(t *testing.T) {
 			}
 		}
 		const rounds = 3
-		lists, err := Place(rounds*live, replicas, brokers, javarandom.New(rapid.Int64().Draw(t, "seed")))
+		lists, err := NewCluster(brokers).Place(rounds*live, replicas, javarandom.New(rapid.Int64().Draw(t, "seed")))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -152,7 +152,7 @@ func BenchmarkPlace(b *testing.B) {
 			b.ReportAllocs()
 			random := javarandom.New(1)
 			for b.Loop() {
-				if _, err := Place(partitions, 3, brokers, random); err != nil {
+				if _, err := NewCluster(brokers).Place(partitions, 3, random); err != nil {
 					b.Fatal(err)
 				}
 			}
