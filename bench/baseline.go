@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log"
 	"math"
-	"os/exec"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -17,7 +16,8 @@ import (
 	"kstorage/internal/kraft/wire"
 )
 
-var baselinePath = flag.String("baseline", "", "compare with this other build of kstorage, and measure nothing else")
+var baselinePath = flag.String("baseline", "",
+	"compare with this other build of kstorage: the section links if only that is named, or else commits and topics")
 
 const baseline system = "baseline"
 
@@ -31,7 +31,6 @@ const (
 
 // measureBaseline measures commits and topics of two builds, on several pairs of clusters.
 func measureBaseline(l *lab) ([]*figure, error) {
-	l.commands[baseline] = func(config string) *exec.Cmd { return exec.Command(*baselinePath, "start", "-c", config) }
 	var all figures
 	for _, pair := range slices.Repeat([][2]system{{ours, baseline}, {baseline, ours}}, sized(baselinePairs/2, 1)) {
 		err := l.measureFleet(pair[0], quorumSize, func(first *fleet) error {

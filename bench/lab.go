@@ -58,6 +58,7 @@ func newLab(programs string) (l *lab, version string, err error) {
 		},
 	}
 	l.commands[oursInside] = func(config string) *exec.Cmd { return exec.Command(l.program("commit"), config) }
+	l.commands[baseline] = func(config string) *exec.Cmd { return exec.Command(*baselinePath, "start", "-c", config) }
 	l.commands[kafkaNow] = l.commands[kafka]
 	l.commands[withFirstSegment] = l.commands[ours]
 	return l, version, nil

@@ -103,6 +103,7 @@ type pacedReader struct {
 	conn     *fetchConn
 	frame    []byte                     // the buffer of each connection
 	download *raft.FetchSnapshotRequest // the next one; nil: the reader fetches the log
+	delay    time.Duration              // before its first request
 	timeouts int
 }
 
@@ -150,6 +151,7 @@ func startReaders(readers []*pacedReader) *observers {
 }
 
 func (r *pacedReader) run(closing <-chan struct{}) error {
+	time.Sleep(r.delay)
 	for {
 		select {
 		case <-closing:

@@ -47,6 +47,7 @@ var optional = []section{
 	{"backup", 60, measureBackup, nil},
 	{"logging", 28, measureLogging, nil},
 	{"scale", 180, measureScale, nil},
+	{"links", 400, measureLinks, nil},
 }
 
 // timeout ends a section that hangs. A slow machine can need three times the usual time, and the rest is a margin.
@@ -66,7 +67,7 @@ func together(parts ...measurement) measurement {
 
 func selectSections(names []string) (selected []section, err error) {
 	switch {
-	case *baselinePath != "":
+	case *baselinePath != "" && !slices.Equal(names, []string{"links"}):
 		return []section{{"baseline", 310, measureBaseline, nil}}, nil
 	case len(names) == 0:
 		return published, nil

@@ -33,23 +33,13 @@ const (
 
 // measureSnapshots measures what it costs a leader to send a snapshot to many brokers.
 func measureSnapshots(l *lab) ([]*figure, error) {
-	often := func(n *node) error {
-		return n.Configure(fmt.Sprint("metadata.log.max.record.bytes.between.snapshots=", snapshotLogBytes))
-	}
-	all, err := startContest(l.servingCluster(often), ours, kafkaNow)
+	all, err := startContest(l.servingCluster((*node).snapshotOften), ours, kafkaNow)
 	if err != nil {
 		return nil, err
 	}
 	defer all.close()
 	brokers := sized(1000, 10)
-	snapshots := map[system]download{}
-	err = all.each(func(c *contestant) (err error) {
-		if err := c.startServing(brokers); err != nil {
-			return err
-		}
-		snapshots[c.system], err = l.warmUpUntilSnapshot(c)
-		return err
-	})
+	snapshots, err := l.prepareSnapshots(all, brokers)
 	if err != nil {
 		return nil, err
 	}
@@ -149,6 +139,23 @@ func (c *contestant) startServing(brokers int) (err error) {
 type download struct {
 	id        raft.SnapshotID
 	sizeBytes int64
+}
+
+func (n *node) snapshotOften() error {
+	return n.Configure(fmt.Sprint("metadata.log.max.record.bytes.between.snapshots=", snapshotLogBytes))
+}
+
+// prepareSnapshots gives each cluster so many brokers, and a snapshot for them. It needs nodes with snapshotOften.
+func (l *lab) prepareSnapshots(all contest, brokers int) (map[system]download, error) {
+	snapshots := map[system]download{}
+	err := all.each(func(c *contestant) (err error) {
+		if err := c.startServing(brokers); err != nil {
+			return err
+		}
+		snapshots[c.system], err = l.warmUpUntilSnapshot(c)
+		return err
+	})
+	return snapshots, err
 }
 
 // warmUpUntilSnapshot creates topics, and commits until a snapshot has all of them. So all systems serve the same data.

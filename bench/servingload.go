@@ -18,6 +18,9 @@ const (
 	loadTimeout   = 30 * time.Second
 	writeInterval = 200 * time.Millisecond
 
+	// lateBrokersDelay ends when the responses to the other brokers have grown, but before these have finished.
+	lateBrokersDelay = 400 * time.Millisecond
+
 	// Kafka's defaults.
 	brokerHeartbeatInterval = 2 * time.Second
 	brokerSessionTimeout    = 9 * time.Second
@@ -28,6 +31,8 @@ type servingLoad struct {
 	name        string
 	brokers     int
 	gigabits    float64 // that the link carries in a second
+	fastBrokers int     // how many of the first brokers share a link of fastGigabits instead
+	lateBrokers int     // how many of the last brokers begin after lateBrokersDelay
 	warmUp      int     // runs on a fast link; see warmUpCount
 	goalSeconds float64 // 0: none
 
@@ -56,7 +61,7 @@ type serving struct {
 func (sl servingLoad) run(c *contestant, costs *figures) error {
 	s := &serving{contestant: c}
 	defer s.disconnectReaders()
-	if err := s.connectReaders(sl.brokers, &link{bytesPerSecond: sl.gigabits * gigabit}); err != nil {
+	if err := s.connectReaders(sl); err != nil {
 		return err
 	}
 	if sl.prepare != nil {
@@ -72,13 +77,22 @@ func (sl servingLoad) run(c *contestant, costs *figures) error {
 }
 
 // connectReaders gives the first brokers a reader, which has all that is committed.
-func (s *serving) connectReaders(brokers int, over *link) error {
+func (s *serving) connectReaders(sl servingLoad) error {
 	committed, epoch, err := s.leader.committed()
 	if err != nil {
 		return err
 	}
-	for _, b := range s.fleet.brokers[:brokers] {
+	usual := &link{bytesPerSecond: sl.gigabits * gigabit}
+	fast := &link{bytesPerSecond: fastGigabits * gigabit}
+	for i, b := range s.fleet.brokers[:sl.brokers] {
+		over := usual
+		if i < sl.fastBrokers {
+			over = fast
+		}
 		r, err := connectReader(s.leader, over, b.id, committed, epoch)
+		if i >= sl.brokers-sl.lateBrokers {
+			r.delay = lateBrokersDelay
+		}
 		s.readers = append(s.readers, r)
 		if err != nil {
 			return err
@@ -146,6 +160,7 @@ func (s *serving) measure(sl servingLoad, costs *figures) error {
 		add(figure{name: "time", unit: "s", limit: sl.goalSeconds}, 0, took.Seconds())
 		add(figure{name: "CPU time", unit: "s"}, 1, (cpuAfter - cpuBefore).Seconds())
 	}
+	add(figure{name: "timeouts", unlisted: true}, 0, float64(timeouts))
 	add(figure{name: "memory", unit: "MiB"}, 2, peakMiB)
 	add(figure{name: "slowest write", unit: "ms"}, 1, milliseconds(slowestWrite))
 	switch {

@@ -88,6 +88,12 @@ jobs:
               go test -tags "$TAGS" -timeout 2h ./interop/kafkacontroller -seed="$SEED" -clusters=5
           - name: light brokers # alone, because it needs an idle machine
             run: go test -tags "$TAGS" -timeout 1h ./interop -run '^TestFailoverWithMutualTLS$' -light-brokers=1000
+          - name: slow and mixed links # against release 0.11.0 of testdata/released
+            run: |
+              git fetch --depth 1 origin 50d64720b1fbb35787837348f87c302233ea60da
+              git worktree add "$RUNNER_TEMP/baseline" FETCH_HEAD
+              make -C "$RUNNER_TEMP/baseline" build
+              go run -tags urfave_cli_no_docs,bench ./bench -baseline "$RUNNER_TEMP/baseline/bin/kstorage" links
     env:
       TAGS: urfave_cli_no_docs,interop
       GOFLAGS: -count=1
