@@ -11,9 +11,10 @@ import (
 const (
 	linkBrokers = 500
 
-	// maxTimeOverBaseline is how many times longer than with the baseline the brokers may take.
+	// maxTimeOverBaseline is the highest allowed ratio of our time to that of the baseline.
 	maxTimeOverBaseline = 1.1
-	// maxExtraTimeouts is how many more requests may time out. The time hides them while other brokers fill the link.
+	// maxExtraTimeouts is how many more requests may time out than with the baseline. Timeouts hardly add to the time
+	// while other brokers fill the link.
 	maxExtraTimeouts = 20
 )
 

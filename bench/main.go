@@ -12,7 +12,7 @@
 //	scale      The cost of each partition, at 200,000 and at 2,000,000 partitions.
 //	logging    The part of the rate of CreateTopics that the log level INFO costs.
 //	backup     backup, dump --state, kfeatures plan and status --can-stop on 400,000 partitions.
-//	links      A snapshot over slow and mixed links. It fails if that takes 10% longer than with the -baseline.
+//	links      A snapshot over slow and mixed links. With -baseline, it fails on 10% more time or many more timeouts.
 //
 // Each section prints a Markdown table of medians when it ends. The samples and the missed goals go to standard error.
 // A section has its own process, so the run goes on if it fails or hangs; the exit code is then 1.
