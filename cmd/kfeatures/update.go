@@ -15,6 +15,7 @@ import (
 
 // update is the action of upgrade, downgrade and disable.
 func (s *session) update(ctx context.Context, o *changeOptions) error {
+	o.Waits = o.wait.On
 	cluster, err := s.cluster(o.ClusterOptions)
 	if err != nil {
 		return err
@@ -58,7 +59,7 @@ func (s *session) lower(ctx context.Context, o *changeOptions, cluster *client.C
 }
 
 func (o *changeOptions) downgradeTo(levels []features.Level) client.Downgrade {
-	return client.Downgrade{Levels: levels, OfRelease: o.releaseVersion.IsSet(), Wait: o.wait.On}
+	return client.Downgrade{Levels: levels, OfRelease: o.releaseVersion.IsSet()}
 }
 
 func sortLevels(levels []features.Level) {

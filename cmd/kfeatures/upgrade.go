@@ -73,7 +73,7 @@ func (s *session) upgradeToNamed(
 func (s *session) raise(
 	ctx context.Context, o *changeOptions, cluster *client.Cluster, v *health.View, wanted []features.Level,
 ) error {
-	raise := client.Raise{Levels: wanted, ValidateOnly: o.dryRun.On, Wait: o.wait.On}
+	raise := client.Raise{Levels: wanted, ValidateOnly: o.dryRun.On}
 	u := levelUpdate{before: v.Levels, wanted: wanted, Outcome: raise.Run(ctx, cluster, v)}
 	// Kafka's upgrade guide has this step for static quorums too, and its user has not asked for kraft.version by name.
 	if i := slices.IndexFunc(u.Refused, client.StaysStatic); i >= 0 && o.releaseVersion.IsSet() {
@@ -87,7 +87,7 @@ func (s *session) raise(
 
 // upgradeToLatest is upgrade --latest.
 func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster *client.Cluster) error {
-	plan, v, err := client.PlanLatest(ctx, cluster, o.wait.On)
+	plan, v, err := client.PlanLatest(ctx, cluster)
 	if err != nil {
 		return err
 	}

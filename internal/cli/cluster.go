@@ -29,6 +29,9 @@ type ClusterOptions struct {
 	BootstrapController Text
 	CommandConfig       Text
 	Timeout             Text
+
+	// Waits says that the user has passed --wait. The command then uses its whole timeout, as it does with --timeout.
+	Waits bool
 }
 
 // ClusterFlags returns these options, except for --timeout.
@@ -181,6 +184,7 @@ func (s *Session) complete(o *ClusterOptions, version string, options *client.Op
 	options.OnWait = s.Note
 	options.OnProgress = s.Progress
 	options.Dial = s.Dial
+	options.FullTimeout = o.Waits
 	var settingsErr, timeoutErr, idErr error
 	if o.CommandConfig.IsSet() {
 		options.Settings, settingsErr = s.readSettings(o.CommandConfig.Value)

@@ -17,7 +17,7 @@ var errDowngradePending = errors.New("not finished")
 // Run sends the downgrade, and waits if the leader lacks the registration of a voter. The levels are from Prepare.
 func (d Downgrade) Run(ctx context.Context, c *Cluster, kind UpgradeType, validateOnly bool) Outcome {
 	send := func() Outcome { return c.Features().update(ctx, d.Levels, kind, validateOnly) }
-	wait := voterWait{cluster: c, levels: d.Levels, kind: kind, wait: d.Wait, send: send}
+	wait := voterWait{cluster: c, levels: d.Levels, kind: kind, send: send}
 	return wait.run(ctx)
 }
 

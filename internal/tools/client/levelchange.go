@@ -35,7 +35,6 @@ func mayDropClusterID(wanted []features.Level) bool {
 type Downgrade struct {
 	Levels    []features.Level
 	OfRelease bool // the levels are all those of a release, and the user has not named them one by one
-	Wait      bool
 }
 
 // Prepare returns the levels that the cluster has, and the levels to send. It returns the latter also beside an error.

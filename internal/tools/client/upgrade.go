@@ -57,14 +57,13 @@ func (f Features) ViewBeforeUpgrade(ctx context.Context, levels []features.Level
 type Raise struct {
 	Levels       []features.Level
 	ValidateOnly bool
-	Wait         bool // the user has passed --wait
 }
 
 // Run sends the upgrade, and waits if the leader has not heard from each voter yet. v is from ViewBeforeUpgrade or
 // PlanLatest.
 func (r Raise) Run(ctx context.Context, c *Cluster, v *health.View) Outcome {
 	send := func() Outcome { return r.send(ctx, c.Features(), v) }
-	wait := voterWait{cluster: c, levels: r.Levels, kind: Upgrade, wait: r.Wait, send: send, release: r.newRelease(v)}
+	wait := voterWait{cluster: c, levels: r.Levels, kind: Upgrade, send: send, release: r.newRelease(v)}
 	return wait.run(ctx)
 }
 

@@ -15,10 +15,6 @@ import (
 // voterReportTime is how long a voter that fetches may take to register, and to report its versions to the leader.
 const voterReportTime = 10 * time.Second
 
-// waitsForVoters reports whether the user has asked for a wait, which then also covers a voter that is down. wait says
-// that the user has passed --wait.
-func (c *Cluster) waitsForVoters(wait bool) bool { return wait || c.options.FullTimeout }
-
 // releaseHint ends a progress line about a voter with an old registration. Through a broker, the client cannot see that
 // a standby controller still runs that release, so the wait may be in vain.
 func (c *Cluster) releaseHint() string {
@@ -36,7 +32,6 @@ type voterWait struct {
 	cluster *Cluster
 	levels  []features.Level
 	kind    UpgradeType
-	wait    bool           // the user has passed --wait
 	send    func() Outcome // sends the update that the user has asked for
 
 	// release is the metadata.version of the release that the nodes need for the levels. It is 0 if no older release
@@ -47,7 +42,8 @@ type voterWait struct {
 	watch     *health.Watch // nil until the leader has described the quorum
 }
 
-func (w *voterWait) usesFullTimeout() bool { return w.cluster.waitsForVoters(w.wait) }
+// usesFullTimeout reports whether the user has asked for a wait, which then also covers a voter that is down.
+func (w *voterWait) usesFullTimeout() bool { return w.cluster.options.FullTimeout }
 
 // run sends the update, and returns the last outcome. Only validations are repeated, so the end of the wait leaves no
 // change in doubt.

@@ -11,16 +11,16 @@ import (
 // PlanLatest returns the plan that upgrade --latest carries out, and the view that it rests on. Unlike PreviewUpgrade,
 // it fails if the addresses belong to several clusters, or if the cluster does not validate the levels.
 //
-// With wait or a timeout, it makes new plans while it awaits voters: see health.Holdup. A blocked plan is no failure,
+// With FullTimeout, it makes new plans while it awaits voters: see health.Holdup. A blocked plan is no failure,
 // so the last one stands if that wait fails. Only addresses that turn out to be several clusters are still an error.
-func PlanLatest(ctx context.Context, c *Cluster, wait bool) (*health.Plan, *health.View, error) {
+func PlanLatest(ctx context.Context, c *Cluster) (*health.Plan, *health.View, error) {
 	survey := UpgradeSurvey("find the newest release")
 	v, _, err := survey.Run(ctx, c)
 	if err != nil {
 		return nil, nil, err
 	}
 	plan, err := planLatest(ctx, c, v)
-	if err != nil || !c.waitsForVoters(wait) || awaited(c, plan) == "" {
+	if err != nil || !c.options.FullTimeout || awaited(c, plan) == "" {
 		return plan, v, err
 	}
 	var planErr error
