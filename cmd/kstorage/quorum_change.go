@@ -70,6 +70,7 @@ func (s *session) readNewController(o *quorumOptions) (*config.Config, error) {
 // clusterToJoin returns the cluster of a new controller. Given addresses may be those of any listener, so they do not
 // get the controller's credentials.
 func (s *session) clusterToJoin(o *quorumOptions, conf *config.Config) (*client.Cluster, error) {
+	o.ForServer = true // a voter that cannot reach the leader can keep the quorum from committing
 	if o.HasBootstrap() {
 		return s.ClusterAtAddresses(&o.ClusterOptions, version)
 	}

@@ -145,6 +145,7 @@ func (s *session) status(ctx context.Context, o *statusOptions) error {
 	if err != nil {
 		return err
 	}
+	o.ForServer = o.UsesNodeAddresses()
 	cluster, err := s.Cluster(&o.ClusterOptions, version)
 	if err != nil {
 		return err

@@ -32,6 +32,8 @@ type ClusterOptions struct {
 
 	// Waits says that the user has passed --wait. The command then uses its whole timeout, as it does with --timeout.
 	Waits bool
+	// ForServer says that the verdict is about a server on this machine: see client.ServerRoute.
+	ForServer bool
 }
 
 // ClusterFlags returns these options, except for --timeout.
@@ -82,6 +84,11 @@ func (o *ClusterOptions) HasBootstrap() bool {
 func (o *ClusterOptions) usesNodeConfig() bool {
 	isTyped := o.ConfigFile.Typed() || o.ConfigFromEnv.Typed() || o.Overrides.Typed()
 	return o.HasConfig() && (isTyped || !o.HasBootstrap())
+}
+
+// UsesNodeAddresses reports whether the bootstrap addresses are those in a node's configuration.
+func (o *ClusterOptions) UsesNodeAddresses() bool {
+	return o.usesNodeConfig() && !o.BootstrapController.Typed()
 }
 
 // NamesCluster reports whether the options have addresses or a node's configuration.
@@ -137,6 +144,9 @@ func (s *Session) ClusterAtAddresses(o *ClusterOptions, version string) (*client
 	if options.Controllers {
 		addresses = o.BootstrapController
 	}
+	if o.ForServer {
+		options.Server = &client.ServerRoute{}
+	}
 	s.connection = arguments(addresses, o.CommandConfig)
 	var err error
 	options.Bootstrap, err = client.ParseBootstrap(addresses.Value, addresses.From)
@@ -164,6 +174,9 @@ func (s *Session) ClusterOfNode(o *ClusterOptions, version string, conf *config.
 			What: "the configuration names no controller",
 			Fix:  "set controller.quorum.bootstrap.servers, or pass --" + BootstrapController,
 		}
+	}
+	if o.ForServer {
+		options.Server = &client.ServerRoute{Config: conf}
 	}
 	s.connection = slices.Concat(conf.Arguments, arguments(addresses, o.CommandConfig))
 	if !o.CommandConfig.IsSet() {

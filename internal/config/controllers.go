@@ -71,6 +71,16 @@ func (c *Config) Controllers() (addresses []Address) {
 	return addresses
 }
 
+// VoterAddress returns the entry of a node in controller.quorum.voters, as host:port.
+func (c *Config) VoterAddress(id int32) (address string, isListed bool) {
+	for _, v := range c.QuorumVoters {
+		if v.NodeID == id {
+			return hostport.Join(cmp.Or(v.Host, "localhost"), v.Port), true
+		}
+	}
+	return "", false
+}
+
 // ControllerListener returns the name of the listener over which nodes reach the controllers, in upper case.
 func (c *Config) ControllerListener() string { return strings.ToUpper(c.ControllerListenerNames[0]) }
 

@@ -83,6 +83,9 @@ func mayKnow(module, name string, isOwn bool) bool {
 	return true
 }
 
+// LeadsHere reports whether other programs are certain to resolve the name to this machine.
+func (g *Gap) LeadsHere() bool { return g.IsOwn && slices.Contains(g.Modules, "myhostname") }
+
 // Reason says why the name does not resolve.
 func (g *Gap) Reason() string {
 	name := "the name " + g.Host

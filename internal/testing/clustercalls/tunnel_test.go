@@ -71,6 +71,11 @@ func (c call) needsAllNodes() bool {
 	return strings.HasPrefix(c.command, "kfeatures") && strings.Contains(c.command, "--wait")
 }
 
+// isForServer reports whether a call must reach the leader where a server does.
+func (c call) isForServer() bool {
+	return strings.Contains(c.command, "--auto") || strings.Contains(c.command, "add-controller")
+}
+
 // TestTunnel makes each call through a tunnel to the leader and to a follower: first while nothing listens at the
 // advertised addresses, and then beside another cluster.
 func TestTunnel(t *testing.T) {
@@ -93,7 +98,7 @@ func (s tunnelSite) checkAll(t *testing.T, otherRuns bool) {
 	slots := make(chan struct{}, 8) // for the calls that succeed, as in TestCalls
 	for role, asked := range map[string]int{"leader": leader, "follower": (leader + 1) % len(s.quorum)} {
 		for _, c := range callsInTunnel {
-			reaches := c.needsNoLeader() || (asked == leader && !c.needsAllNodes())
+			reaches := c.needsNoLeader() || (asked == leader && !c.needsAllNodes() && !c.isForServer())
 			c.command = strings.ReplaceAll(c.command, "$ASKED", fmt.Sprint(s.quorum[asked].ID))
 			running.Go(func() {
 				t.Run(role+"/"+c.command, func(t *testing.T) {

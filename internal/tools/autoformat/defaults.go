@@ -35,7 +35,7 @@ func (n *joiningNode) warnOfDefaults(ctx context.Context, leader remote.Member, 
 	if len(raised) == 0 {
 		return
 	}
-	c := n.connect(leader.Route()).As(leader)
+	c := n.connectTo(leader)
 	defer c.Close()
 	for _, key := range raised {
 		if warning := judgeDefault(n.Config, key, askSetting(ctx, c, leader.ID, key)); warning != "" {

@@ -144,8 +144,6 @@
 //
 // The node then joins:
 //
-//	warns    warnOfLeaderAddress      another cluster responds at the leader's advertised address
-//	warns    warnOfLeaderAddress      the leader advertises localhost, where nothing listens
 //	warns    judgeMinInSync           the cluster overrides the broker's min.insync.replicas
 //	warns    judgeDefault             the active controller does not have the broker's defaults for new topics
 //	warns    admit                    this user may not see whether the node.id is in use

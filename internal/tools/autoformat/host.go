@@ -315,7 +315,9 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 	if time.Now().Before(m.nextJoin) || !r.HasLeader || r.ClusterID == "" {
 		return false, nil
 	}
-	view, err := m.joining.inspect(ctx, r)
+	read := m.joining.readAsServer(ctx, r)
+	r.leader = read.leader.Address
+	view, err := m.joining.inspect(ctx, r, read)
 	if err != nil {
 		if !remote.Expired(ctx) || m.obstacle == nil { // the last obstacle explains the wait better than a cancellation
 			m.postpone(m.joining.silentLeader(r, err))
@@ -328,8 +330,7 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 		}
 		return false, nil
 	}
-	m.joining.warnOfLeaderAddress(ctx, view.member)
-	m.joining.warnOfDefaults(ctx, view.member, view.metadata.Image)
+	m.joining.warnOfDefaults(ctx, read.leader, view.metadata.Image)
 	m.result, err = m.joining.admit(view, address)
 	return err == nil, err
 }

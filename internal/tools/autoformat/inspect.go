@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,7 +30,6 @@ const watchPause = 50 * time.Millisecond
 // clusterView is what a node has learned from the leader before it joins.
 type clusterView struct {
 	leader   string         // the address at which it responds
-	member   remote.Member  // the leader, for further requests
 	metadata *backup.Backup // the committed metadata; never nil
 
 	skipped     metadata.Skipped // what metadata lacks
@@ -54,19 +54,13 @@ func newClusterView(r report, log metadata.Outline, nodeID int32) clusterView {
 }
 
 // inspect gathers the view of a cluster with a leader. An error is that of a request.
-func (n *joiningNode) inspect(ctx context.Context, r report) (clusterView, error) {
-	leader, member, err := n.connectToLeader(ctx, r)
-	if err != nil {
-		return clusterView{}, err
+func (n *joiningNode) inspect(ctx context.Context, r report, read leaderRead) (clusterView, error) {
+	if read.err != nil {
+		return clusterView{}, read.err
 	}
+	leader := n.connectTo(read.leader)
 	defer leader.Close()
-	log, err := n.readMetadata(ctx, leader, r)
-	if err != nil {
-		return clusterView{}, err
-	}
-	view := newClusterView(r, log, n.Config.NodeID)
-	view.leader = member.Route()
-	view.member = member
+	view := newClusterView(r, read.log, n.Config.NodeID)
 	if n.rejoinsAfterLoss() && !n.votesWithoutLog(view) {
 		return view, nil
 	}
@@ -228,6 +222,9 @@ func (n *joiningNode) silentLeader(r report, err error) *problem.Problem {
 	if local := client.LocalhostLeader(r.leaderID, r.leader, r.address); local != nil && !hasOwnReason {
 		p.Where = local.Where
 		p.Fix = local.Fix
+	}
+	if errors.As(err, new(*net.DNSError)) && !slices.Contains(n.voters, r.leader) {
+		p.Fix += fmt.Sprintf("\nthe server needs that address, which comes from advertised.listeners of node %d", r.leaderID)
 	}
 	// Without a majority, the remaining controllers keep naming their last leader. Its name may have gone with it.
 	if p.Fix == "" || errors.As(err, new(*net.DNSError)) {

@@ -2,66 +2,59 @@ package autoformat
 
 import (
 	"context"
-	"slices"
 
-	"kstorage/internal/tools/client"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/remote"
 )
 
-// leaderOf returns the leader that a report names.
-func (n *joiningNode) leaderOf(r report) remote.Member {
-	return remote.Member{
-		ID:         r.leaderID,
-		Address:    r.leader,
-		ClusterID:  r.ClusterID,
-		NamedBy:    r.address,
-		Leads:      true,
-		MayBeNamer: r.leader != r.address && !slices.Contains(n.peers(), r.leader),
-		MayFetch:   true,
-	}
+// leaderRead is an attempt to read the metadata from the leader at one address.
+type leaderRead struct {
+	leader remote.Member
+	log    metadata.Outline
+	err    error
 }
 
-// connectToLeader returns a client of the leader that a report names, and that leader with its route. The caller closes
-// the client.
-func (n *joiningNode) connectToLeader(ctx context.Context, r report) (*remote.Client, remote.Member, error) {
-	clients := map[string]*remote.Client{}
-	leader, err := remote.Locate(ctx, n.leaderOf(r), func(address string) *remote.Client {
-		clients[address] = n.connect(address)
-		return clients[address]
-	})
-	for address, c := range clients {
-		if err != nil || address != leader.Route() {
-			c.Close()
-		}
-	}
-	if err != nil {
-		return nil, leader, err
-	}
-	return clients[leader.Route()].As(leader), leader, nil
+// showsDynamicQuorum reports whether the voters are in the log.
+func (l leaderRead) showsDynamicQuorum() bool {
+	return l.err == nil && (len(l.log.Voters) > 0 || l.log.Skipped.Voters)
 }
 
-// warnOfLeaderAddress checks the advertised address of a leader that this program has reached at another one. The
-// server will use the advertised address. A name that does not resolve yet is normal while a cluster starts.
-func (n *joiningNode) warnOfLeaderAddress(ctx context.Context, leader remote.Member) {
-	if !leader.IsNamer {
-		return
+// readAsServer reads the metadata at the address where the server will look for the leader. In a static quorum, that is
+// the leader's entry in controller.quorum.voters, and otherwise its advertised address. A file may still have that
+// setting after the quorum has become dynamic.
+func (n *joiningNode) readAsServer(ctx context.Context, r report) leaderRead {
+	entry, isVoter := n.Config.VoterAddress(r.leaderID)
+	if !isVoter || entry == r.leader {
+		return n.readAt(ctx, r, r.leader)
 	}
-	leader.IsNamer = false
-	ctx, cancel := context.WithTimeout(ctx, remote.ReportAfter)
-	defer cancel()
-	c := n.connect(leader.Address)
+	listed := n.readAt(ctx, r, entry)
+	if listed.err == nil && !listed.showsDynamicQuorum() {
+		return listed
+	}
+	advertised := n.readAt(ctx, r, r.leader)
+	if listed.showsDynamicQuorum() || advertised.showsDynamicQuorum() {
+		return advertised
+	}
+	return listed
+}
+
+func (n *joiningNode) readAt(ctx context.Context, r report, address string) leaderRead {
+	read := leaderRead{leader: remote.Member{
+		ID:        r.leaderID,
+		Address:   address,
+		ClusterID: r.ClusterID,
+		NamedBy:   r.address,
+		Leads:     true,
+		MayFetch:  true,
+	}}
+	c := n.connectTo(read.leader)
 	defer c.Close()
-	_, err := c.As(leader).EndpointType(ctx)
-	if err == nil {
-		return
+	read.log, read.err = n.readMetadata(ctx, c, r)
+	if local, isOwn := read.leader.OnThisMachine(read.err); isOwn {
+		return n.readAt(ctx, r, local)
 	}
-	failure := remote.Classify(err)
-	localhost := client.LocalhostLeader(leader.ID, leader.Address, leader.NamedBy)
-	switch {
-	case failure.Cause == remote.OtherCluster:
-		n.warn("the server will not reach the leader, node %d, at %s; %s",
-			leader.ID, failure.At(leader.Address), failure.Fix.Node)
-	case localhost != nil && failure.IsDown():
-		n.warn("%s, and the server will need that address; %s", localhost.Where, localhost.Fix)
-	}
+	return read
 }
+
+// connectTo returns a client of a member. The caller closes it.
+func (n *joiningNode) connectTo(m remote.Member) *remote.Client { return n.connect(m.Address).As(m) }

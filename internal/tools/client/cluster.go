@@ -13,8 +13,9 @@ import (
 
 // Options name a cluster and how to reach it.
 type Options struct {
-	Bootstrap        []string // host:port, as ParseBootstrap returns them
-	Controllers      bool     // they are controllers, else brokers
+	Bootstrap        []string     // host:port, as ParseBootstrap returns them
+	Controllers      bool         // they are controllers, else brokers
+	Server           *ServerRoute // nil: a bootstrap address may be a tunnel to the leader
 	Settings         Settings
 	FullTimeout      bool              // wait all of Settings.Timeout for a cluster that is down, not just some seconds
 	Program, Version string            // the default client.id, and the version of the client software
@@ -49,6 +50,7 @@ func NewCluster(o Options) *Cluster {
 		connections: c.connections,
 		remaining:   c.Remaining,
 		bootstrap:   o.Bootstrap,
+		search:      new(leaderSearch),
 	}
 	return c
 }

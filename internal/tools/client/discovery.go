@@ -28,6 +28,7 @@ type discovery struct {
 	found     bool     // bootstrap[0] is the address that find has returned last
 	clusterID string   // as the node at that address reports it
 	accepted  bool     // a node has accepted the credentials of this client
+	search    *leaderSearch
 
 	needsQuorum bool // the command describes the quorum, so find passes over the brokers that use ZooKeeper
 }
@@ -170,5 +171,9 @@ func (d *discovery) skipFound() {
 		d.found = false
 	}
 }
+
+// keepFound makes the next attempt use the same connection, because a wait is for another node. On a new connection,
+// remote.Locate would ask again whether it leads to that node, which Kafka logs.
+func (d *discovery) keepFound() { d.found = false }
 
 func rotate(list []string, first int) []string { return slices.Concat(list[first:], list[:first]) }

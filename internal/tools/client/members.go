@@ -43,40 +43,6 @@ func (d *discovery) named(ctx context.Context, id int32) (Node, error) {
 	return Node{}, absentError{unknown}
 }
 
-// responsible returns the node that takes requests for the cluster: the active controller, or a broker, which forwards
-// them to it.
-func (d *discovery) responsible(ctx context.Context) (Node, error) {
-	n, err := d.find(ctx)
-	if err != nil || !d.options.Controllers {
-		return n, err
-	}
-	leaderID := n.cluster.ControllerID
-	for _, m := range n.members() {
-		if m.ID == leaderID {
-			m.active = true
-			return d.reach(ctx, m)
-		}
-	}
-	if leaderID >= 0 { // the controller has not registered yet
-		return Node{}, pendingf("%v does not know the address of the active controller, node %d", n, leaderID)
-	}
-	return Node{}, pendingf("%v knows no active controller", n)
-}
-
-// reach connects to the active controller. If that fails, no change has been sent.
-func (d *discovery) reach(ctx context.Context, leader Node) (Node, error) {
-	ctx, stop := d.whileActive(ctx, leader)
-	defer stop()
-	leader, err := d.locate(ctx, leader)
-	if d.mayLackUser(err) {
-		return leader, d.awaitUser(err)
-	}
-	if localhost := d.explainLocalhost(ctx, leader, err); localhost != nil {
-		return leader, localhost
-	}
-	return leader, err
-}
-
 // locate returns a node with the route at which it responds. That is the bootstrap address, if it is a tunnel to the
 // node. It is safe for concurrent use.
 func (d *discovery) locate(ctx context.Context, n Node) (Node, error) {

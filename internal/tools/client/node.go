@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/hostport"
+	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/remote"
 )
 
@@ -79,4 +80,35 @@ func (n Node) members() []Node {
 		m.member.Leads = listsControllers && m.ID == n.cluster.ControllerID
 	}
 	return out
+}
+
+// leader returns the active controller, if the node lists it.
+func (n Node) leader() (_ Node, isListed bool) {
+	for _, m := range n.members() {
+		if m.ID == n.cluster.ControllerID {
+			m.active = true
+			return m, true
+		}
+	}
+	return Node{}, false
+}
+
+// withLeader returns the node as if it had listed this active controller.
+func (n Node) withLeader(id int32, at raft.Endpoint) Node {
+	isLeader := func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == id }
+	others := slices.DeleteFunc(slices.Clone(n.cluster.Brokers), isLeader)
+	cluster := *n.cluster
+	cluster.ControllerID = id
+	cluster.Brokers = append(others, kmsg.DescribeClusterResponseBroker{NodeID: id, Host: at.Host, Port: int32(at.Port)})
+	n.cluster = &cluster
+	return n
+}
+
+// at returns the same member at another address.
+func (n Node) at(address string) Node {
+	member := *n.member
+	member.Address = address
+	n.member = &member
+	n.Address = address
+	return n
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,6 +36,10 @@ type model struct {
 	migration   []int8  // the states in the ZkMigrationStateRecords
 	onZooKeeper []int32 // brokers that use ZooKeeper
 	rolledBack  int32   // one of them that is fenced, and no longer fetches
+
+	static       bool          // the voters have no directory ids
+	unregistered bool          // no controller lists the leader
+	fetchDenials *atomic.Int32 // if set, the user may not fetch
 
 	localVoters bool                     // DescribeQuorum has the addresses localhost:1 and so on
 	noEndpoints bool                     // DescribeQuorum has no addresses
@@ -128,6 +133,16 @@ func (m *model) respond(id int32, request kmsg.Request) (kmsg.Response, error) {
 		}
 		return m.describeQuorum(), nil
 	case *kmsg.FetchRequest:
+		if m.fetchDenials != nil {
+			m.fetchDenials.Add(1)
+			denial := &raft.FetchResponse{Code: raft.Code(kerr.ClusterAuthorizationFailed.Code)}
+			return raftrpc.EncodeResponse(q, denial, nil, nil), nil
+		}
+		if id == 2 || id == 3 {
+			leader := raft.LeaderView{LeaderID: 1, Endpoint: raft.Endpoint{Host: "c1", Port: 1}}
+			redirect := &raft.FetchResponse{Partition: raft.NotLeaderOrFollower, LeaderView: leader}
+			return raftrpc.EncodeResponse(q, redirect, nil, nil), nil
+		}
 		batches := m.batches()[q.Topics[0].Partitions[0].FetchOffset:]
 		return raftrpc.EncodeResponse(q, &raft.FetchResponse{}, slices.Concat(batches...), nil), nil
 	case *kmsg.DescribeConfigsRequest:
@@ -159,6 +174,10 @@ func (m *model) describeCluster(asked int32) kmsg.Response {
 		}
 		r.Brokers = append(r.Brokers, member)
 	}
+	if m.unregistered && asked <= 3 {
+		r.Brokers = r.Brokers[1:]
+		r.ControllerID = -1
+	}
 	return r
 }
 
@@ -186,6 +205,11 @@ func (m *model) describeQuorum() kmsg.Response {
 			}
 			r.Nodes = append(r.Nodes, kmsg.DescribeQuorumResponseNode{NodeID: id,
 				Listeners: []kmsg.DescribeQuorumResponseNodeListener{listener}})
+		}
+	}
+	if m.static {
+		for i := range p.CurrentVoters {
+			p.CurrentVoters[i].ReplicaDirectoryID = uuid.Nil
 		}
 	}
 	for _, id := range modelBrokers {

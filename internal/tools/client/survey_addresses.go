@@ -37,6 +37,8 @@ type addressReport struct {
 	health.Address
 	bootstrap string // leads to the server, and perhaps to others
 	err       error  // of the last request, or nil if the server has described the quorum
+
+	hidesLeader bool // it lists no leader, and the user may not ask whether it follows an unregistered one
 }
 
 func newAddressReport(bootstrap, target string) addressReport {
@@ -52,7 +54,7 @@ func (r addressReport) gap() string {
 	switch {
 	case r.ClusterID.IsUnknown():
 		return r.ClusterID.Reason()
-	case errors.Is(r.err, errZooKeeper):
+	case errors.Is(r.err, errZooKeeper), r.hidesLeader:
 		return ""
 	}
 	return r.Quorum.Reason()
@@ -137,6 +139,7 @@ func (r *addressReport) ask(ctx context.Context, c *Cluster) {
 	}
 	var q *health.Quorum
 	q, r.err = own.Quorum().askLeader(ctx)
+	r.hidesLeader = n.cluster.ControllerID < 0 && own.discovery.search.missesFollowers()
 	if r.err == nil {
 		r.Quorum = evidence.Of(q)
 	}
@@ -153,5 +156,7 @@ func clientOfTarget(c *Cluster, address, target string) *Cluster {
 		}
 		return c.options.Dial(ctx, to)
 	}
-	return NewCluster(o)
+	own := NewCluster(o)
+	own.discovery.search = c.discovery.search
+	return own
 }

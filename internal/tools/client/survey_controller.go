@@ -24,6 +24,7 @@ func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 		v.Node(m.ID).ControllerAddress = evidence.Of(m.Address)
 		s.addresses[m.ID] = []Node{m} // on a combined node, the controller has the broker's file too
 	}
+	s.addresses[leader.ID] = []Node{leader}
 	if err := s.readLog(ctx, v.Watch.Last); err != nil {
 		return err
 	}

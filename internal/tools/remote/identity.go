@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -28,8 +29,9 @@ type connectionNumber int
 
 // identity is what needs no further check on a connection.
 type identity struct {
-	clusterID string // "": none
-	nodeID    *int32 // nil: none
+	clusterID string  // "": none
+	nodeID    *int32  // nil: none
+	notNodes  []int32 // the nodes whose settings it has refused to describe
 }
 
 func (p *peer) beginConnection() {
@@ -189,14 +191,15 @@ func (c *Client) checkNode(ctx context.Context, m Member, t EndpointType) error 
 }
 
 func (c *Client) hasNodeID(ctx context.Context, m Member, t EndpointType) bool {
-	if m.Leads && m.MayFetch {
-		return c.servesFetchAs(ctx, m)
-	}
 	if t == Controller {
 		q, err := c.DescribeQuorum(ctx)
 		if err == nil || m.Leads {
 			return err == nil && q.LeaderID == m.ID
 		}
+	}
+	connection, shown := c.peer.current()
+	if shown.nodeID != nil || slices.Contains(shown.notNodes, m.ID) { // Kafka logs each refusal
+		return shown.nodeID != nil && *shown.nodeID == m.ID
 	}
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	q.Resources = []kmsg.DescribeConfigsRequestResource{{
@@ -209,17 +212,9 @@ func (c *Client) hasNodeID(ctx context.Context, m Member, t EndpointType) bool {
 		return false
 	}
 	resources := r.(*kmsg.DescribeConfigsResponse).Resources
-	return len(resources) == 1 && resources[0].ErrorCode == 0
-}
-
-// servesFetchAs reports whether a controller serves a Fetch in an epoch in which m leads. Only the leader does.
-func (c *Client) servesFetchAs(ctx context.Context, m Member) bool {
-	probed, err := c.Probe(ctx, rendezvous.Status{}, nil)
-	if err != nil || probed.Running == nil || int32(probed.Running.LeaderID) != m.ID {
-		return false
+	if len(resources) == 1 && resources[0].ErrorCode == 0 {
+		return true
 	}
-	_, _, err = LogSource{Send: c.SendRaft}.fetch(ctx, &raft.FetchRequest{
-		Replica: noReplica, MaxBytes: 1, Epoch: probed.Running.Epoch, HighWatermark: raft.NoHighWatermark,
-	})
-	return err == nil
+	c.peer.note(connection, func(shown *identity) { shown.notNodes = append(shown.notNodes, m.ID) })
+	return false
 }

@@ -2,9 +2,12 @@ package remote
 
 import (
 	"context"
+	"net"
 	"time"
 
+	"kstorage/internal/base/nss"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/health"
 )
 
 // Member is a node at an address that its cluster has named. On this machine, that address may lead to another cluster:
@@ -31,6 +34,19 @@ func (m Member) Route() string {
 	return m.Address
 }
 
+// OnThisMachine returns a local address of the member, if err says that its host is this machine's name, which only
+// nss-myhostname resolves. Kafka resolves that name, but a static program cannot.
+func (m Member) OnThisMachine(err error) (address string, is bool) {
+	gap := nss.Find(err)
+	if gap == nil || !gap.LeadsHere() || !health.IsMachineLocal(m.NamedBy) {
+		return "", false
+	}
+	host, _, _ := net.SplitHostPort(m.NamedBy)
+	_, port, _ := net.SplitHostPort(m.Address)
+	address = net.JoinHostPort(host, port)
+	return address, address != m.Address
+}
+
 // headStart is how long Locate waits for the advertised address alone. A firewall may drop the packets to it.
 const headStart = time.Second
 
@@ -45,7 +61,12 @@ func Locate(ctx context.Context, m Member, to func(address string) *Client) (Mem
 		return err
 	}
 	if !m.MayBeNamer {
-		return m, check(ctx, m)
+		err := check(ctx, m)
+		if local, isOwn := m.OnThisMachine(err); isOwn {
+			m.Address = local
+			err = check(ctx, m)
+		}
+		return m, err
 	}
 	namer := m
 	namer.IsNamer = true

@@ -1,0 +1,83 @@
+package client
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"kstorage/internal/config"
+)
+
+// routeOf returns the route of a node. entry is the host of voter 1 in its controller.quorum.voters, or "".
+func routeOf(entry string) *ServerRoute {
+	conf := &config.Config{ControllerListenerNames: []string{"CONTROLLER"}}
+	if entry != "" {
+		conf.QuorumVoters = []config.Voter{{NodeID: 1, Address: config.Address{Host: entry, Port: 1}}}
+	}
+	return &ServerRoute{Config: conf}
+}
+
+// The only voter advertises c1:1, and is asked through a tunnel.
+func TestServerRoute(t *testing.T) {
+	const unreached = "node 1 leads, but this machine does not reach it at "
+	for name, test := range map[string]struct {
+		static           bool
+		entry, reachable string
+		no               string
+	}{
+		"dynamic":                                 {reachable: "c1:1"},
+		"dynamic, only the tunnel":                {no: unreached + "c1:1"},
+		"dynamic, with an outdated list":          {entry: "listed", reachable: "c1:1"},
+		"dynamic, only at the entry of that list": {entry: "listed", reachable: "listed:1", no: unreached + "c1:1"},
+		"static": {static: true, entry: "listed", reachable: "listed:1"},
+		"static, only at the advertised address": {
+			static: true, entry: "listed", reachable: "c1:1", no: unreached + "listed:1"},
+	} {
+		for _, unregistered := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				m := newModel(t)
+				m.voters = []int32{1}
+				m.static = test.static
+				m.unregistered = unregistered
+				leader := m.network()["c1:1"]
+				c := m.client(network{"c-tunnel:1": leader, test.reachable: leader}, "c-tunnel:1")
+				c.options.Server = routeOf(test.entry)
+				v, _ := HealthQuestion{}.Ask(t.Context(), c)
+				checkVerdict(t, fmt.Sprintf("%s, unregistered: %v", name, unregistered), v, test.no)
+			})
+		}
+	}
+}
+
+func TestUnregisteredLeader(t *testing.T) {
+	for _, bootstrap := range []string{"c1:1", "c2:1", "c1:1,c2:1,c3:1", "c3:1,c2:1,c1:1"} {
+		for _, mayFetch := range []bool{true, false} {
+			synctest.Test(t, func(t *testing.T) {
+				m := newModel(t)
+				m.unregistered = true
+				var denials atomic.Int32
+				if !mayFetch {
+					m.fetchDenials = &denials
+				}
+				v, err := HealthQuestion{Wait: true}.Ask(t.Context(), m.client(m.network(), bootstrap))
+				findsLeader := mayFetch || strings.Contains(bootstrap, "c1:1")
+				if v.Good != findsLeader || len(v.Warnings) > 0 || denials.Load() > 3 {
+					t.Errorf("%s, may fetch: %v: %d denials, %v, %+v", bootstrap, mayFetch, denials.Load(), err, v)
+				}
+			})
+		}
+	}
+}
+
+// A leader that cannot connect to its own endpoint never registers, and its broker exits.
+func TestUnregisteredLeaderNeedsItsEndpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		m.voters = []int32{1}
+		m.unregistered = true
+		v, _ := HealthQuestion{}.Ask(t.Context(), m.client(network{"c-tunnel:1": m.network()["c1:1"]}, "c-tunnel:1"))
+		checkVerdict(t, "through a tunnel", v, "does not reach it at c1:1")
+	})
+}
