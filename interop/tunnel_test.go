@@ -104,6 +104,11 @@ func askThroughTunnel(t *testing.T, kafka engine) {
 // startProxy forwards a new address to a broker until the test ends. As kafka-proxy does, it puts its own address into
 // the responses to Metadata, and not into those to DescribeCluster.
 func startProxy(t *testing.T, broker string) (address string) {
+	return serveConnections(t, func(client net.Conn) { proxyConnection(client, broker) })
+}
+
+// serveConnections listens at a new address until the test ends.
+func serveConnections(t *testing.T, serve func(net.Conn)) (address string) {
 	listener, err := net.Listen("tcp", harness.FreshAddress())
 	if err != nil {
 		t.Fatal(err)
@@ -115,7 +120,7 @@ func startProxy(t *testing.T, broker string) (address string) {
 			if err != nil {
 				return
 			}
-			go proxyConnection(client, broker)
+			go serve(client)
 		}
 	}()
 	return listener.Addr().String()
@@ -128,21 +133,22 @@ func proxyConnection(client net.Conn, broker string) {
 		return
 	}
 	defer server.Close()
-	send := func(to net.Conn, frame []byte) {
-		to.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame...))
-	}
 	for {
 		request, err := wire.ReadFrame(client, wire.MaxFrame, nil)
 		if err != nil {
 			return
 		}
-		send(server, request)
+		sendFrame(server, request)
 		response, err := wire.ReadFrame(server, wire.MaxFrame, nil)
 		if err != nil {
 			return
 		}
-		send(client, withProxyAddress(request, response, client.LocalAddr().String()))
+		sendFrame(client, withProxyAddress(request, response, client.LocalAddr().String()))
 	}
+}
+
+func sendFrame(to net.Conn, frame []byte) {
+	to.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame...))
 }
 
 // withProxyAddress returns the frame of a response. If it is one to Metadata, each broker has the address in it.

@@ -63,6 +63,12 @@ func (w *levelWait) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if _, listsLeader := n.leader(); c.options.Controllers && !listsLeader {
+		n, err = c.discovery.responsible(ctx) // its members include a leader that has not registered
+		if err != nil {
+			return err
+		}
+	}
 	n = c.discovery.behindProxy(ctx, n)
 	if len(n.members()) == 0 {
 		return pendingf("%v knows no nodes", n)
@@ -104,6 +110,7 @@ func (w *levelWait) checkControllers(ctx context.Context) error {
 		return votes
 	})
 	if err := w.check(ctx, voters); err != nil {
+		w.cluster.discovery.keepFound()
 		return err
 	}
 	w.Unseen, err = w.listing.check(q, voters)

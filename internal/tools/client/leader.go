@@ -108,44 +108,48 @@ func (d *discovery) unregisteredLeader(ctx context.Context, n Node) (Node, error
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	asked := n
-	q, err := d.connections.of(asked).DescribeQuorum(ctx)
-	if remote.IsPartitionRefusal(err) {
-		var follows bool
-		asked, follows = d.followedBy(ctx, n)
-		if follows {
-			q, err = d.connections.of(asked).DescribeQuorum(ctx)
-		}
-	}
-	if err != nil {
-		return Node{}, unknown
-	}
-	endpoint, found := d.endpointOf(q, asked)
+	id, endpoint, found := d.askForLeader(ctx, n)
 	if !found {
 		return Node{}, unknown
 	}
 	d.search.found.Store(true)
-	leader, _ := n.withLeader(q.LeaderID, endpoint).leader()
+	leader, _ := n.withLeader(id, endpoint).leader()
 	return leader, nil
 }
 
+// askForLeader returns a node that has described the quorum, with its endpoint. That is n, or the node that n follows.
+func (d *discovery) askForLeader(ctx context.Context, n Node) (id int32, _ raft.Endpoint, found bool) {
+	q, err := d.connections.of(n).DescribeQuorum(ctx)
+	if err == nil {
+		endpoint, found := d.endpointOf(q, n)
+		return q.LeaderID, endpoint, found
+	}
+	if !remote.IsPartitionRefusal(err) {
+		return 0, raft.Endpoint{}, false
+	}
+	followed, follows := d.followedBy(ctx, n)
+	if !follows {
+		return 0, raft.Endpoint{}, false
+	}
+	id = int32(followed.LeaderID)
+	q, err = d.connections.of(n.other(id, followed.Endpoint.Address())).DescribeQuorum(ctx)
+	return id, followed.Endpoint, err == nil && q.LeaderID == id
+}
+
 // followedBy returns the leader that a controller names in its response to a Fetch.
-func (d *discovery) followedBy(ctx context.Context, n Node) (leader Node, follows bool) {
+func (d *discovery) followedBy(ctx context.Context, n Node) (_ raft.LeaderView, follows bool) {
 	if d.search.fetchDenied.Load() {
-		return Node{}, false
+		return raft.LeaderView{}, false
 	}
 	probed, err := d.connections.of(n).Probe(ctx, rendezvous.Status{}, nil)
 	r := probed.Running
 	if err != nil || r == nil {
-		return Node{}, false
+		return raft.LeaderView{}, false
 	}
 	if r.Code == raft.Code(kerr.ClusterAuthorizationFailed.Code) {
 		d.search.fetchDenied.Store(true)
 	}
-	if !namesEpoch(r) || r.LeaderID == raft.None || r.Endpoint.Host == "" {
-		return Node{}, false
-	}
-	return n.other(int32(r.LeaderID), r.Endpoint.Address()), true
+	return r.LeaderView, namesEpoch(r) && r.LeaderID != raft.None && r.Endpoint.Host != ""
 }
 
 // endpointOf returns the leader's endpoint for the listener on which it was asked. DescribeQuorum does not name that

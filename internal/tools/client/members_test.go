@@ -201,3 +201,26 @@ func TestBrokerBehindTunnel(t *testing.T) {
 		}
 	})
 }
+
+// Kafka logs each request for the settings of another node.
+func TestWaitAsksOnceWhichNodeIsAtTheTunnel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		nodes := m.network()
+		delete(nodes, "c3:1")
+		asked := 0
+		apis := slices.Concat(quorumAPIs, []int16{int16(kmsg.DescribeConfigs)})
+		nodes["c-tunnel:1"] = speaks(t, apis, func(q kmsg.Request) (kmsg.Response, error) {
+			if q.Key() != kmsg.DescribeConfigs.Int16() {
+				return m.respond(2, q)
+			}
+			asked++
+			refusal := kmsg.DescribeConfigsResponseResource{ErrorCode: kerr.InvalidRequest.Code}
+			return &kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{refusal}}, nil
+		})
+		_, err := m.client(nodes, "c-tunnel:1").Features().Wait(t.Context(), nil)
+		if !errors.As(err, new(behindError)) || asked != 1 {
+			t.Errorf("%d requests, %v", asked, err)
+		}
+	})
+}
