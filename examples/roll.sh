@@ -1,43 +1,47 @@
 #!/bin/sh
 # Restarts the nodes of a cluster one at a time, then raises its feature levels. It works for Kafka and kstorage.
 #
-#   roll.sh ./upgrade-node "1 2 3" --bootstrap-controller kafka1:9093,kafka2:9093,kafka3:9093
+#   roll.sh ./upgrade-node "1 2 3" --config server.properties --at-least 4.4
 #
 # The first argument is a program that takes a node id. It must stop that node, wait until the process has ended, and
 # start the node with the new release. The second argument has the node ids, in the order of their restarts.
 #
-# The script passes the other arguments to kstorage and kfeatures: the addresses, --command-config, and --timeout for
-# each wait (default: 30m). It passes two options only to kstorage status --can-stop: --min-insync-replicas N, and
-# --allow-downtime, which a quorum of one or two voters needs.
+# The script passes the other arguments to kstorage and kfeatures: --config or the addresses, --command-config, and
+# --timeout for each wait (default: 30m). It passes two options only to kstorage status --can-stop:
+# --min-insync-replicas N, and --allow-downtime, which a quorum of one or two voters needs.
 #
-# The script ends at the first failure, and can be run again. Its last step, upgrade --latest, only warns if a node
-# blocks the new release. So in CI, follow it with a line whose exit code 0 means that the release is reached. That line
-# sets all levels of the release, which also makes a static quorum dynamic: see docs/upgrade.md.
+# It passes --at-least RELEASE only to its last step, kfeatures upgrade --latest. Exit code 0 then means that the
+# cluster has the metadata.version of that release, or a newer one. Without it, a node that blocks the upgrade only
+# causes a warning.
 #
-#   kfeatures --bootstrap-controller kafka1:9093,kafka2:9093,kafka3:9093 upgrade --release-version 4.4 --wait
+# The script ends at the first failure, and can be run again.
 set -eu
 
 if [ $# -lt 3 ]; then
-  echo 'usage: roll.sh RESTART_PROGRAM "ID..." --bootstrap-controller ADDRESSES [OPTION...]' >&2
+  echo 'usage: roll.sh RESTART_PROGRAM "ID..." --config FILE [--at-least RELEASE] [OPTION...]' >&2
   exit 1
 fi
 restart=$1 ids=$2
 shift 2
 
-# Take the options of --can-stop out of the arguments. sh has no arrays, so the loop shifts each argument off the
+# Take the options of one command out of the arguments. sh has no arrays, so the loop shifts each argument off the
 # front, and appends it again if all commands need it.
-downtime='' minimum=''
+downtime='' minimum='' release=''
 left=$#
 while [ "$left" -gt 0 ]; do
   case $1 in
   --allow-downtime) downtime=$1 ;;
   --min-insync-replicas=*) minimum=$1 ;;
-  --min-insync-replicas)
+  --at-least=*) release=$1 ;;
+  --min-insync-replicas | --at-least)
     if [ "$left" -lt 2 ]; then
       echo "roll.sh: the option $1 needs a value" >&2
       exit 1
     fi
-    minimum=$1=$2
+    case $1 in
+    --at-least) release=$1=$2 ;;
+    *) minimum=$1=$2 ;;
+    esac
     shift
     left=$((left - 1))
     ;;
@@ -54,4 +58,4 @@ for id in $ids; do
   "$restart" "$id"
   kstorage status "$@" --partitions --wait
 done
-kfeatures "$@" upgrade --latest --wait
+kfeatures "$@" upgrade --latest --wait ${release:+"$release"}

@@ -51,7 +51,7 @@ func TestRoll(t *testing.T) {
 	c.withOneDown(t, old)
 
 	var restarted []int
-	c.roll(t, controllerAdmin(c.brokers...), func(id int) {
+	c.roll(t, []string{"--config", c.brokers[0].config, "--at-least", "4.4"}, func(id int) {
 		restarted = append(restarted, id)
 		if id == 2 {
 			c.both(t, 0, `(?s)1 .* 4\.4\n.*Blocker: node 2 does not support.*Blocker: node 3 does not`, "kfeatures plan")

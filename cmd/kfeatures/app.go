@@ -33,9 +33,10 @@ func run(args []string, world cli.World) int {
 
 // Names of the options that the grammar refers to. Package cli has more of them.
 const (
-	optionLatest = "latest"
-	optionUnsafe = "unsafe"
-	optionWait   = "wait"
+	optionAtLeast = "at-least"
+	optionLatest  = "latest"
+	optionUnsafe  = "unsafe"
+	optionWait    = "wait"
 )
 
 func (s *session) grammar() *cli.Grammar {
@@ -58,7 +59,7 @@ Kafka's tool, they must stand before it.
 Example:
   kfeatures --bootstrap-server localhost:9092 describe
   kfeatures --bootstrap-controller localhost:9093 plan
-  kfeatures --bootstrap-controller localhost:9093 upgrade --release-version 4.4 --wait
+  kfeatures --config server.properties upgrade --latest --at-least 4.4 --wait --timeout 10m
   kfeatures --config server.properties upgrade --release-version 4.4-KIP1262`,
 			Commands: []*urfave.Command{
 				s.describeCommand(cluster),
@@ -81,7 +82,7 @@ Example:
 		},
 		// The environment never decides what a command changes.
 		ArgumentsOnly: map[string][]string{
-			upgrade:                {cli.Feature, cli.Metadata, cli.ReleaseVersion, optionLatest},
+			upgrade:                {cli.Feature, cli.Metadata, cli.ReleaseVersion, optionLatest, optionAtLeast},
 			downgrade:              {cli.Feature, cli.Metadata, cli.ReleaseVersion, optionUnsafe},
 			disable:                {cli.Feature, optionUnsafe},
 			"plan":                 {cli.ReleaseVersion},

@@ -23,6 +23,7 @@ type changeOptions struct {
 	features       cli.List
 	metadata       cli.Text
 	latest         cli.Switch
+	atLeast        cli.Text
 	unsafe         cli.Switch
 	dryRun         cli.Switch
 	wait           cli.Switch
@@ -34,28 +35,35 @@ func (s *session) upgradeCommand(cluster *cli.ClusterOptions) *urfave.Command {
 		Name:  upgrade,
 		Usage: "Raise feature levels.",
 		UsageText: "kfeatures --bootstrap-server ADDRESSES upgrade --release-version RELEASE\n" +
-			"kfeatures --bootstrap-server ADDRESSES upgrade --latest",
+			"kfeatures --bootstrap-server ADDRESSES upgrade --latest [--at-least RELEASE]",
 		Flags: append(s.levelFlags(o, "raise"),
 			s.Switch(&o.latest, urfave.BoolFlag{Name: optionLatest, Category: own,
 				Usage: "Upgrade to the newest Kafka release that every registered node supports. The command plan " +
 					"shows what that would change."}),
+			s.Text(&o.atLeast, urfave.StringFlag{Name: optionAtLeast, Category: own,
+				Usage: "With --latest: change nothing, and fail, if metadata.version would stay below that of this " +
+					"`RELEASE`."}),
 			s.waitFlag(o),
 			s.TimeoutFlag(cluster),
 		),
 		Description: fmt.Sprintf(`Every node of the cluster must support the new levels. If the command fails, its output
 says which levels were raised anyway: Kafka 3.9 accepts or refuses each feature separately.
 
-In scripts and CI, use --release-version with --wait. Its exit code 0 means that the cluster has reached the
-release. It sets all levels of that release, so it also makes a static quorum dynamic.
+In scripts and CI, end a roll with kstorage status --partitions --wait, and then with --latest --at-least RELEASE
+--wait. Exit code 0 then means that the nodes report the metadata.version of that release, or a newer one.
 
 --latest raises metadata.version, and each feature that has a higher default in the new release. It does not
 change kraft.version, or features that you have disabled. It enables eligible leader replicas only if it can
-see that this lowers min.insync.replicas on no broker. Its exit code is also 0 if there is nothing to raise, or
-if a node blocks the upgrade.
+see that this lowers min.insync.replicas on no broker. Without --at-least, its exit code is also 0 if a node
+blocks the upgrade.
+
+--release-version sets all levels of a release, as Kafka's tool does. That makes a static quorum dynamic, and
+can lower min.insync.replicas. Below metadata.version 3.7-IV0, it can stop standby controllers that run an older
+release. The command only warns of these effects, so try it with --dry-run first.
 
 With --wait or --timeout, the command waits while only voters block the upgrade, unless it sees that one of
-them runs its old release. So you can run it as soon as you have restarted the last voter. Without these
-options, an upgrade to named levels waits up to 10s for a voter that the leader has not heard from yet.
+them runs its old release. With --at-least, it waits only for the voters that block that release. Without --wait
+and --timeout, an upgrade to named levels waits up to 10s for a voter that the leader has not heard from yet.
 
 The upgrade to %s commits the cluster id to the metadata log, as a ClusterIdRecord. New nodes then learn
 the id, and need no format.
@@ -65,7 +73,7 @@ Kafka 4.4 or newer join.
 
 Example:
   kfeatures --bootstrap-server localhost:9092 upgrade --release-version 4.4 --dry-run
-  kfeatures --bootstrap-controller localhost:9093 upgrade --release-version 4.4 --wait
+  kfeatures --config server.properties upgrade --latest --at-least 4.4 --wait --timeout 10m
   kfeatures --bootstrap-controller localhost:9093 upgrade --latest
   kfeatures --config server.properties upgrade --release-version 4.4-KIP1262`,
 			features.KIP1262),

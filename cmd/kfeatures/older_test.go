@@ -117,6 +117,7 @@ func TestConfluentServer(t *testing.T) {
 	address := startOlderBroker(t, map[string][3]int16{"confluent.metadata.version": {1, 127, 127}})
 	for command, exit := range map[string]int{
 		"upgrade --latest": 0, "plan": 0, "plan --release-version 4.0": 0, "upgrade --release-version 4.0": 1,
+		"upgrade --latest --at-least 4.0": 1,
 	} {
 		got := line("--bootstrap-server %s %s", address, command)
 		mentions := strings.Count(got.stdout+got.stderr, "Confluent Server, which is not supported")

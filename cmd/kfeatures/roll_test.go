@@ -51,6 +51,8 @@ func TestUpgradeWaitsForRestartingVoter(t *testing.T) {
 		delay   = 25 * time.Second // of voter 3
 		timeout = time.Minute
 		latest  = "upgrade --latest"
+		atLeast = "upgrade --latest --at-least "
+		tooLow  = "the upgrade to 4.4-IV2 is blocked: metadata.version stays at "
 		named   = "upgrade --release-version 4.4"
 		blocked = "The upgrade is blocked: metadata.version stays at 4.1-IV1."
 		refused = "Controller 3 "
@@ -76,6 +78,10 @@ func TestUpgradeWaitsForRestartingVoter(t *testing.T) {
 		// The old registration allows 4.1, which is only the second choice.
 		{"4.0", latest + " --wait", true, 0, raised(features.LatestKafka), delay},
 		{"4.0", latest + " --timeout 1m", false, 0, raised(27), timeout / 2},
+		{"4.0", atLeast + "4.4 --wait", true, 0, raised(features.LatestKafka), delay},
+		{"4.0", atLeast + "4.4 --timeout 40s", true, 0, raised(features.LatestKafka), delay},
+		{"4.0", atLeast + "4.4 --wait", false, 1, tooLow + "4.0-IV3", timeout},
+		{"4.0", atLeast + "4.1 --timeout 1m", true, 0, raised(27), 0},
 	}
 	for _, tt := range tests {
 		for _, kind := range []string{"static", "dynamic"} {
@@ -121,7 +127,9 @@ func newBrokerOfOldLeader() *nodetest.Fake {
 }
 
 func TestUpgradeDoesNotWaitInVain(t *testing.T) {
-	for command, exit := range map[string]int{"upgrade --latest": 0, "upgrade --release-version 4.4": 1} {
+	for command, exit := range map[string]int{
+		"upgrade --latest": 0, "upgrade --latest --at-least 4.4": 1, "upgrade --release-version 4.4": 1,
+	} {
 		t.Run(command+"/the leader runs its old release", func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var network nodetest.Network

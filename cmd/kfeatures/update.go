@@ -9,6 +9,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/cli"
 	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/health"
 )
@@ -23,6 +24,9 @@ func (s *session) update(ctx context.Context, o *changeOptions) error {
 	defer cluster.Close()
 	if o.latest.On {
 		return s.upgradeToLatest(ctx, o, cluster)
+	}
+	if o.atLeast.IsSet() {
+		return cli.Usage("the option --at-least needs --latest")
 	}
 	wanted, err := s.levels(o)
 	if err != nil {
@@ -127,7 +131,8 @@ func (s *session) wait(
 	ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level, document updateResult,
 ) (err error) {
 	reported, waitErr := s.awaitNodes(ctx, o, cluster, wanted)
-	if waitErr != nil {
+	hasSentLevels := len(document.Features) > 0
+	if waitErr != nil && hasSentLevels {
 		s.Note("The levels are changed, but not every node reports them yet.")
 	}
 	if s.JSON {

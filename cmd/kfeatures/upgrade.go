@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"kstorage/features"
 	"kstorage/internal/tools/client"
@@ -66,6 +65,7 @@ func (s *session) upgradeToNamed(
 	s.WarnAll(v.Unseen)
 	s.WarnAll(health.NewerWarnings(v.Levels))
 	s.WarnAll(health.Consequences(v, wanted))
+	s.WarnAll(v.UncheckedVoterWarnings(versionIn(wanted)))
 	return s.raise(ctx, o, cluster, v, wanted)
 }
 
@@ -83,60 +83,4 @@ func (s *session) raise(
 	}
 	s.warnIfKafkaCannotJoin(u)
 	return s.report(ctx, o, cluster, u)
-}
-
-// upgradeToLatest is upgrade --latest.
-func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster *client.Cluster) error {
-	plan, v, err := client.PlanLatest(ctx, cluster)
-	if err != nil {
-		return err
-	}
-	for _, p := range plan.Blockers {
-		s.Warn(p.What + "; " + strings.ReplaceAll(p.Fix, "\n", "; "))
-	}
-	s.WarnAll(v.Unseen)
-	s.WarnAll(plan.Warnings)
-	if plan.Levels == nil {
-		return s.reportUnchanged(ctx, o, cluster, plan, v.Level(features.MetadataVersionName))
-	}
-	sortLevels(plan.Levels)
-	return s.raise(ctx, o, cluster, v, plan.Levels)
-}
-
-// reportUnchanged ends an upgrade --latest that raises nothing. Scripts rely on its exit code 0, so a failed wait is
-// only a warning.
-func (s *session) reportUnchanged(
-	ctx context.Context, o *changeOptions, cluster *client.Cluster, plan *health.Plan, present features.Level,
-) error {
-	document := s.updateDocument(o, nil, nil)
-	stays := fmt.Sprintf("%s stays at %s.\n", present.Name, levelText(present.Name, present.Level))
-	if len(plan.Blockers) > 0 {
-		return s.printUpdate(document, "The upgrade is blocked: "+stays)
-	}
-	text := "There is nothing to upgrade: " + stays
-	if !o.wait.On {
-		return s.printUpdate(document, text)
-	}
-	if s.JSON { // the document has the result of the wait
-		document.Nodes = s.confirm(ctx, cluster, present).Nodes
-		return s.printUpdate(document, "")
-	}
-	if err := s.printUpdate(document, text); err != nil {
-		return err
-	}
-	if reported := s.confirm(ctx, cluster, present); reported.Nodes != nil {
-		return s.Result(nil, reportedText(cluster.NodeKind(), reported))
-	}
-	return nil
-}
-
-// confirm returns the nodes if all report the present level, and else warns. An earlier run may have raised the level,
-// and have ended before every node reported it.
-func (s *session) confirm(ctx context.Context, cluster *client.Cluster, present features.Level) client.Reported {
-	reported, err := cluster.Features().Confirm(ctx, []features.Level{present})
-	if err != nil {
-		s.Warn(strings.ReplaceAll(err.Error(), "\n", "; "))
-	}
-	s.warnOfSkipped(reported)
-	return reported
 }

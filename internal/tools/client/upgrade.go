@@ -23,7 +23,7 @@ func UpgradeSurvey(doing string) Survey {
 	return Survey{Doing: doing, Registrations: true, Settings: true, Upgrade: true}
 }
 
-// ViewBeforeUpgrade returns as much of a view as health.Consequences and View.StaysStatic need for these levels. Most
+// ViewBeforeUpgrade returns as much of a view as the warnings and View.StaysStatic need for these levels. Most
 // upgrades need only the present levels. What it cannot see beyond those is no error: the user has named the levels.
 func (f Features) ViewBeforeUpgrade(ctx context.Context, levels []features.Level) (*health.View, error) {
 	c := f.cluster
@@ -33,18 +33,19 @@ func (f Features) ViewBeforeUpgrade(ctx context.Context, levels []features.Level
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Remaining()/2)
 	defer cancel()
-	v := &health.View{}
+	v := &health.View{Connection: c.options.Connection}
 	v.SetLevels(d.Levels, nil)
 	if slices.ContainsFunc(levels, v.MakesDynamic) {
 		q, _ := c.Quorum().Describe(ctx)
 		v.SetLevels(d.Levels, q)
 	}
-	if !slices.ContainsFunc(levels, v.MakesDynamic) && !slices.ContainsFunc(levels, v.EnablesELR) {
+	needsNodes := slices.ContainsFunc(levels, v.EnablesELR) || v.SkipsVoterCheck(versionIn(levels))
+	if !needsNodes && !slices.ContainsFunc(levels, v.MakesDynamic) {
 		return v, nil
 	}
 	survey := UpgradeSurvey("check the cluster before the upgrade")
-	survey.Registrations = slices.ContainsFunc(levels, v.EnablesELR)
-	survey.Settings = survey.Registrations
+	survey.Registrations = needsNodes
+	survey.Settings = needsNodes
 	full, _, err := survey.Run(ctx, c)
 	if err != nil {
 		v.Unseen = []string{strings.ReplaceAll(err.Error(), "\n", "; ")}

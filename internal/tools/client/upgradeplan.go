@@ -5,28 +5,32 @@ import (
 	"context"
 	"errors"
 
+	"kstorage/features"
 	"kstorage/internal/tools/health"
 )
 
 // PlanLatest returns the plan that upgrade --latest carries out, and the view that it rests on. Unlike PreviewUpgrade,
-// it fails if the addresses belong to several clusters, or if the cluster does not validate the levels.
+// it fails if the addresses belong to several clusters, or if the cluster does not validate the levels. minimum is the
+// value of --at-least, or 0.
 //
 // With FullTimeout, it makes new plans while it awaits voters: see health.Holdup. A blocked plan is no failure,
 // so the last one stands if that wait fails. Only addresses that turn out to be several clusters are still an error.
-func PlanLatest(ctx context.Context, c *Cluster) (*health.Plan, *health.View, error) {
+func PlanLatest(
+	ctx context.Context, c *Cluster, minimum features.MetadataVersion,
+) (*health.Plan, *health.View, error) {
 	survey := UpgradeSurvey("find the newest release")
 	v, _, err := survey.Run(ctx, c)
 	if err != nil {
 		return nil, nil, err
 	}
-	plan, err := planLatest(ctx, c, v)
+	plan, err := planLatest(ctx, c, v, minimum)
 	if err != nil || !c.options.FullTimeout || awaited(c, plan) == "" {
 		return plan, v, err
 	}
 	var planErr error
 	survey.Pending = func(newView *health.View) string {
 		var newPlan *health.Plan
-		newPlan, planErr = planLatest(ctx, c, newView)
+		newPlan, planErr = planLatest(ctx, c, newView, minimum)
 		if planErr != nil {
 			return ""
 		}
@@ -53,7 +57,9 @@ func awaited(c *Cluster, plan *health.Plan) string {
 	return plan.Awaited + c.releaseHint()
 }
 
-func planLatest(ctx context.Context, c *Cluster, v *health.View) (*health.Plan, error) {
+func planLatest(
+	ctx context.Context, c *Cluster, v *health.View, minimum features.MetadataVersion,
+) (*health.Plan, error) {
 	if split := v.Split(); split != nil {
 		return nil, split
 	}
@@ -62,6 +68,9 @@ func planLatest(ctx context.Context, c *Cluster, v *health.View) (*health.Plan, 
 		return nil, err
 	}
 	planner := health.Planner{View: v}
+	if minimum != 0 {
+		return planner.AtLeast(minimum, targets), nil
+	}
 	return planner.Latest(targets), nil
 }
 

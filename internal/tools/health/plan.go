@@ -83,6 +83,9 @@ type Plan struct {
 	Levels   []features.Level `json:"-"` // to request; nil: there is nothing to raise, or it is blocked
 	Warnings []string         `json:"-"`
 	Awaited  string           `json:"-"` // with --latest, why a wait may lead to a newer release, or ""
+
+	// FallsShort says that the cluster cannot reach the release of --at-least. Levels is then nil.
+	FallsShort bool `json:"-"`
 }
 
 // PlanNode is a node with the newest release that it supports.
@@ -364,21 +367,15 @@ func releaseName(v features.MetadataVersion) string {
 // Supports reports whether the view has no node that blocks a target.
 func (v *View) Supports(t *Target) bool { return Planner{View: v}.blockers(t) == nil }
 
-// oldestRelease is the metadata.version of the oldest release that the commands are for.
-var oldestRelease = features.OldestRelease().DefaultVersion(false)
-
 // blockers returns a problem for each node that does not support a target, and for each voter whose release neither
 // this client nor the leader can check.
 func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 	if p.Migration != NoMigrationSeen {
 		return []*problem.Problem{migrationBlocker()}
 	}
-	registration := features.FirstWith(features.MetadataVersion.SupportsControllerRegistration)
-	controllersRegister := p.metadataVersion() >= registration // also at a level of an unknown, later release
 	for _, n := range p.members() {
 		unsupported, hasUnsupported := n.firstUnsupported(t.Levels)
-		// The leader checks the registrations and itself. It does not check a voter without a registration.
-		unchecked := p.Votes(n.ID) && n.ID != p.leader().ID && n.Newest.IsUnknown()
+		unchecked := p.isUncheckedVoter(n)
 		switch {
 		case hasUnsupported && p.mayBeFormerBroker(n) && n.HasBrokerRole.IsNo():
 			all = append(all, &problem.Problem{
@@ -403,12 +400,11 @@ func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 				What: fmt.Sprintf("voter %d has not registered, so its release is not known", n.ID),
 				Fix:  fmt.Sprintf("start it, or if it is gone: %s", p.removal(n.ID)),
 			})
-		case unchecked && !controllersRegister && t.Version > oldestRelease:
+		case unchecked && p.SkipsVoterCheck(t.Version):
 			all = append(all, &problem.Problem{
 				What: fmt.Sprintf("the release of voter %d is not known: controllers register only from %v on",
-					n.ID, registration),
-				Fix: "raise metadata.version to " + oldestRelease.Release() +
-					" first, as upgrade --latest does, and then repeat the command",
+					n.ID, controllerRegistration),
+				Fix: p.fixUncheckedVoters() + "\nthen repeat this command",
 			})
 		}
 	}

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"kstorage/features"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/cli"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
+)
+
+// upgradeToLatest is upgrade --latest.
+func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster *client.Cluster) error {
+	minimum, err := parseMinimum(o.atLeast)
+	if err != nil {
+		return err
+	}
+	plan, v, err := client.PlanLatest(ctx, cluster, minimum)
+	if err != nil {
+		return err
+	}
+	present := v.Level(features.MetadataVersionName)
+	if plan.FallsShort {
+		s.WarnAll(v.Unseen)
+		s.WarnAll(plan.Warnings)
+		blocked := &problem.Problem{What: fmt.Sprintf("the upgrade to %v is blocked: %s", minimum, staysText(present))}
+		return errors.Join(blocked, problem.Join(plan.Blockers))
+	}
+	for _, p := range plan.Blockers {
+		s.Warn(p.What + "; " + strings.ReplaceAll(p.Fix, "\n", "; "))
+	}
+	s.WarnAll(v.Unseen)
+	s.WarnAll(plan.Warnings)
+	if plan.Levels == nil {
+		return s.reportUnchanged(ctx, o, cluster, plan, present)
+	}
+	sortLevels(plan.Levels)
+	return s.raise(ctx, o, cluster, v, plan.Levels)
+}
+
+// parseMinimum returns the value of --at-least, or 0 without that option. It refuses the levels that --latest never
+// chooses.
+func parseMinimum(atLeast cli.Text) (features.MetadataVersion, error) {
+	if !atLeast.IsSet() {
+		return 0, nil
+	}
+	minimum, err := features.ParseVersion(atLeast.Value, true)
+	if err != nil {
+		e := cli.Usage("the value of --at-least is not a known release, such as %v: %q",
+			features.NewestRelease(), atLeast.Value)
+		e.Fix = cli.FixIfNewer(err)
+		return 0, e
+	}
+	if minimum.SupportsClusterID() || !minimum.Production() {
+		e := cli.Usage("the value of --at-least cannot be %v, because --latest never chooses that level", minimum)
+		e.Fix = fmt.Sprintf("to upgrade to it, pass --release-version %v instead of both options", minimum)
+		return 0, e
+	}
+	return minimum, nil
+}
+
+func staysText(present features.Level) string {
+	return fmt.Sprintf("%s stays at %s", present.Name, levelText(present.Name, present.Level))
+}
+
+// reportUnchanged ends an upgrade --latest that raises nothing. Without --at-least, scripts rely on its exit code 0, so
+// a failed wait is only a warning.
+func (s *session) reportUnchanged(
+	ctx context.Context, o *changeOptions, cluster *client.Cluster, plan *health.Plan, present features.Level,
+) error {
+	document := s.updateDocument(o, nil, nil)
+	isBlocked := len(plan.Blockers) > 0
+	text := "There is nothing to upgrade: " + staysText(present) + ".\n"
+	if isBlocked {
+		text = "The upgrade is blocked: " + staysText(present) + ".\n"
+	}
+	if o.wait.On && o.atLeast.IsSet() {
+		// This run may repeat one that has raised the level, and whose wait has failed. It must not pass more easily.
+		if !s.JSON { // otherwise wait prints the document, with its result
+			if err := s.printUpdate(document, text); err != nil {
+				return err
+			}
+		}
+		return s.wait(ctx, o, cluster, []features.Level{present}, document)
+	}
+	if isBlocked || !o.wait.On {
+		return s.printUpdate(document, text)
+	}
+	if s.JSON { // the document has the result of the wait
+		document.Nodes = s.confirm(ctx, cluster, present).Nodes
+		return s.printUpdate(document, "")
+	}
+	if err := s.printUpdate(document, text); err != nil {
+		return err
+	}
+	if reported := s.confirm(ctx, cluster, present); reported.Nodes != nil {
+		return s.Result(nil, reportedText(cluster.NodeKind(), reported))
+	}
+	return nil
+}
+
+// confirm returns the nodes if all report the present level, and else warns. An earlier run may have raised the level,
+// and have ended before every node reported it.
+func (s *session) confirm(ctx context.Context, cluster *client.Cluster, present features.Level) client.Reported {
+	reported, err := cluster.Features().Confirm(ctx, []features.Level{present})
+	if err != nil {
+		s.Warn(strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+	s.warnOfSkipped(reported)
+	return reported
+}
