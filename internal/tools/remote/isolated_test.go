@@ -1,0 +1,3 @@
+package remote
+
+import _ "kstorage/internal/testing/isolated"
