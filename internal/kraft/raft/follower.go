@@ -41,6 +41,8 @@ type follower struct {
 	earlyAt      Millis // when to start the early pre-vote; never: none is due
 	earlyTries   int    // early pre-votes since the last success; at most maxEarlyTries
 
+	route leaderRoute
+
 	updateAt Millis // when to send this node's endpoints to the leader, or to join (join.go)
 	updated  bool   // the leader has the endpoints or cannot take them; matters under kraft.version 0
 	// removedOld is set between the removal of this node's old entry and the request to add it.
@@ -115,7 +117,7 @@ func (f *follower) poll(c *Core) {
 	default:
 		r = c.fetchRequest()
 	}
-	c.send(leader, c.defaultEndpoint(c.state.endpoints), r)
+	c.send(leader, f.route.endpoint(c), r)
 }
 
 // mayFetch reports whether this node may fetch. The offset of a Fetch acknowledges everything before it, and the leader
@@ -168,6 +170,12 @@ func (f *follower) applySuccessorBackoff(c *Core) {
 
 // connectionFailed handles a request of any kind to the leader that got no response.
 func (f *follower) connectionFailed(c *Core, reason SendFailure) {
+	f.route.failed(c)
+	if f.route.triesEntry() {
+		// The advertised address may be wrong, so its failure is no sign of a crash.
+		c.requests.clearBackoff(c.state.leaderID)
+		return
+	}
 	switch reason {
 	case Disconnected:
 		if f.reconnecting {
@@ -216,10 +224,12 @@ func (c *Core) handleFetchResponse(o outgoing, r *FetchResponse) {
 	}
 	if !ok {
 		if o.to == c.state.leaderID {
+			f.route.failed(c)
 			f.leaderLost(c)
 		}
 		return
 	}
+	f.route.served(c, o.at)
 	c.requests.forgetFetches()
 	var err error
 	switch {

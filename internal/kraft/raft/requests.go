@@ -19,6 +19,7 @@ type requestManager struct {
 type outgoing struct {
 	id        RequestID
 	to        NodeID
+	at        Endpoint
 	expiresAt Millis // the end of its timeout
 	request   Request
 }
@@ -115,7 +116,7 @@ func (c *Core) ready(to NodeID) bool { return c.requests.ready(to, c.now) }
 func (c *Core) send(to NodeID, at Endpoint, r Request) {
 	timeout := max(1, c.cfg.RequestTimeoutMillis)
 	c.requests.last++
-	c.requests.inFlight = append(c.requests.inFlight, outgoing{c.requests.last, to, c.now + timeout, r})
+	c.requests.inFlight = append(c.requests.inFlight, outgoing{c.requests.last, to, at, c.now + timeout, r})
 	c.emit(Send{c.requests.last, Destination{to, at}, timeout, r})
 }
 
