@@ -7,7 +7,6 @@ import (
 	"net"
 	"sync"
 	"syscall"
-	"time"
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/hostport"
@@ -16,14 +15,12 @@ import (
 	"kstorage/internal/config"
 )
 
-// lookupTimeout is how long a dry run waits for the DNS.
-const lookupTimeout = 5 * time.Second
-
 // CheckNames resolves the hosts that a start needs. The host of a listener must resolve. That of another controller may
 // begin to resolve when its node starts, so it causes a warning only if Kafka may resolve it and this program cannot.
+//
+// As in a start, only the timeouts of resolv.conf limit a lookup. A shorter limit would end it before the resolver has
+// asked its next server.
 func CheckNames(ctx context.Context, c *config.Config, controllers []string) (warnings []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
 	listenerErrs := make([]error, len(c.Listeners))
 	gaps := make([]*nss.Gap, len(controllers))
 	var lookups sync.WaitGroup
