@@ -2,10 +2,13 @@ package node
 
 import (
 	"context"
+	"net"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
 	"kstorage/internal/server/node/lifecycle"
@@ -30,6 +33,33 @@ type caller struct {
 func newCaller(to *security.Client, self wire.Self, dial wire.DialFunc) caller {
 	secured := wire.Secure(to, self, wire.DialWithin(lifecycle.RequestTimeout, dial))
 	return caller{self, secured, make(chan struct{}, maxForwards)}
+}
+
+// withOwnListener returns a caller that tries this node's advertised address if it cannot connect to the node's own
+// entry in controller.quorum.voters. Kafka has no such fallback. It serves a listener on port 0, and a node whose entry
+// is outdated, which released versions start.
+func (c caller) withOwnListener(cfg raft.Config) caller {
+	own := slices.IndexFunc(cfg.StaticVoters, func(v raft.Voter) bool { return v.Key.NodeID == cfg.NodeID })
+	if own < 0 || len(cfg.Listeners) == 0 {
+		return c
+	}
+	entry := cfg.StaticVoters[own].Endpoints[0].Address()
+	advertised := cfg.Listeners[0].Address()
+	if entry == advertised {
+		return c
+	}
+	dial := c.dial
+	c.dial = func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := dial(ctx, address)
+		if err == nil || address != entry {
+			return conn, err
+		}
+		if conn, err := dial(ctx, advertised); err == nil {
+			return conn, nil
+		}
+		return nil, err // the entry is what the operator should fix
+	}
+	return c
 }
 
 func (c caller) client(address string) *wire.Client { return wire.NewClient(address, c.self, c.dial) }

@@ -257,7 +257,8 @@ func (n *node) open() (err error) {
 	n.views = &replica.Views{}
 	n.toBrokers = newCaller(s.ToBrokers, self, n.Dial)
 	toControllers := newCaller(s.ToControllers, self, n.Dial)
-	channel := func() *lifecycle.Channel { return lifecycle.NewChannel(n.views, toControllers.lastingClient) }
+	toActive := toControllers.withOwnListener(cfg)
+	channel := func() *lifecycle.Channel { return lifecycle.NewChannel(n.views, toActive.lastingClient) }
 	n.limits = s.newLimits()
 	n.forwarding = channel()
 	asPeer := wire.Self{ClientID: fmt.Sprintf("raft-client-%d", s.NodeID), InstanceID: instance}

@@ -198,7 +198,7 @@ func (m *Metadata) publish() {
 	q, image := &m.quorum, m.loader.Image()
 	version2, _ := m.cfg.Storage.UnconvertedDirs()
 	m.host.Publish(View{
-		Leader: q.leader, LastLeader: q.lastLeader, Voters: q.voters, AwaitedVoters: q.awaits,
+		Leader: q.leader, LastLeader: q.lastLeader, Voters: q.voters, StaticVoters: q.staticVoters, AwaitedVoters: q.awaits,
 		ClusterID: m.identity.clusterID, Image: image, Levels: q.finalizedLevels(image), CaughtUp: m.loader.caughtUp(),
 		Downgrading: m.downgrade.unfinished(), KeepsVersion2: len(version2) > 0,
 	})

@@ -21,8 +21,9 @@ type quorumState struct {
 	leaderSince raft.Millis        // when this node learned of lastLeader
 	awaits      []raft.NodeID      // see View.AwaitedVoters
 
-	kraftVersion int16   // the latest one, committed or not
-	voters       []int32 // likewise
+	kraftVersion int16        // the latest one, committed or not
+	voters       []int32      // likewise
+	staticVoters []raft.Voter // see View.StaticVoters
 
 	levels       []features.Level
 	levelsOffset raft.Offset // the features offset at which levels was computed; raft.Unknown: levels is stale
@@ -55,6 +56,10 @@ func (q *quorumState) setVoters(e raft.VotersChanged) {
 	q.kraftVersion, q.voters, q.levelsOffset = e.KRaftVersion, nil, raft.Unknown
 	for _, v := range e.Voters {
 		q.voters = append(q.voters, int32(v.Key.NodeID))
+	}
+	q.staticVoters = nil
+	if e.KRaftVersion == 0 {
+		q.staticVoters = e.Voters
 	}
 	q.logger.Info("Voters", "nodes", strings.Trim(fmt.Sprint(q.voters), "[]"))
 }

@@ -14,6 +14,7 @@ type View struct {
 	Leader        raft.LeaderChanged
 	LastLeader    raft.NodeID   // the latest leader, which clients are sent to; raft.None: none was known yet
 	Voters        []int32       // the latest set, committed or not
+	StaticVoters  []raft.Voter  // controller.quorum.voters; nil once the quorum is dynamic
 	AwaitedVoters []raft.NodeID // the voters that must respond before this unformatted node is a voter
 	ClusterID     string        // "" as long as the node does not know it
 	Image         *metadata.Image
@@ -28,6 +29,21 @@ type View struct {
 
 // Replaced returns a channel that is closed when there is a newer view.
 func (v *View) Replaced() <-chan struct{} { return v.replaced }
+
+// ControllerAddress returns where this node sends its requests to the active controller, or "" if it knows none. As in
+// Kafka, that is the leader's entry in controller.quorum.voters if the quorum is static, whatever the leader
+// advertises. A node without such an entry uses the address from which it fetches.
+func (v *View) ControllerAddress() string {
+	for _, voter := range v.StaticVoters {
+		if voter.Key.NodeID == v.Leader.LeaderID {
+			return voter.Endpoints[0].Address()
+		}
+	}
+	if v.Leader.LeaderID == raft.None || v.Leader.Endpoint.Host == "" {
+		return ""
+	}
+	return v.Leader.Endpoint.Address()
+}
 
 // KafkaCanRead reports whether a Kafka node can read the log and the snapshots of this node, up to the image.
 func (v *View) KafkaCanRead() bool {

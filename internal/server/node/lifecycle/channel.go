@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/server/replica"
 )
@@ -53,12 +52,12 @@ func (c *Channel) Do(ctx context.Context, q kmsg.Request) (kmsg.Response, error)
 func (c *Channel) call(
 	ctx context.Context, key, newest int16, build func(version int16) (kmsg.Request, error),
 ) (kmsg.Response, error) {
-	leader := c.views.Load().Leader
-	if leader.LeaderID == raft.None || leader.Endpoint.Host == "" {
+	address := c.views.Load().ControllerAddress()
+	if address == "" {
 		return nil, ErrNoController
 	}
 	c.mu.Lock()
-	if address := leader.Endpoint.Address(); address != c.address {
+	if address != c.address {
 		c.drop()
 		c.address, c.client = address, c.connect(address)
 	}

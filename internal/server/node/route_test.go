@@ -1,0 +1,67 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"kstorage/format"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/testing/memnet"
+)
+
+// routeAddress is where a node of these tests listens.
+func routeAddress(id int) string { return fmt.Sprintf("127.0.0.%d:9093", id) }
+
+func startStaticVoter(t *testing.T, network *memnet.Network, id int, advertised, voters string) *securedController {
+	c := &securedController{t: t, dir: t.TempDir(), address: routeAddress(id), network: network, dial: network.Dial}
+	c.protocol = "PLAINTEXT"
+	c.own = strings.Join([]string{
+		fmt.Sprint("node.id=", id), "log.dirs=" + c.dir + "/data", "controller.quorum.voters=" + voters,
+		"listeners=CONTROLLER://" + c.address, "advertised.listeners=CONTROLLER://" + advertised,
+	}, "\n") + "\n"
+	c.format(func(o *format.Options) { o.Scram = nil })
+	c.start()
+	return c
+}
+
+// TestRouteInStaticQuorum checks that the leader lasts, and that each node registers with it and forwards to it.
+func TestRouteInStaticQuorum(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		voters     string
+		advertised []string // by the nodes 1, 2, ...
+	}{
+		"the only voter advertises an unknown name": {"1@127.0.0.1:9093", []string{"a.test:9093"}},
+		"all voters advertise unknown names": {
+			"1@127.0.0.1:9093,2@127.0.0.2:9093,3@127.0.0.3:9093", []string{"a.test:9093", "b.test:9093", "c.test:9093"},
+		},
+		"the advertised address leads to the follower": {
+			"1@127.0.0.1:9093,2@127.0.0.2:9093", []string{routeAddress(2), routeAddress(1)},
+		},
+		"the only voter's entry is outdated": {"1@127.0.0.1:19093", []string{routeAddress(1)}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			onFakeTime(t, func(t *testing.T) {
+				network := new(memnet.Network)
+				var voters []*securedController
+				for i, advertised := range test.advertised {
+					voters = append(voters, startStaticVoter(t, network, i+1, advertised, test.voters))
+				}
+				time.Sleep(10 * time.Second)
+				if epoch := voters[0].views.Load().Leader.Epoch; epoch > 10 { // a few elections may have no winner
+					t.Fatalf("no leader lasts: the epoch is %d", epoch)
+				}
+				for _, c := range voters {
+					c.await("the registrations", func() bool { return len(c.views.Load().Image.Controllers()) == len(voters) })
+					response := c.forward(t.Context(), fromClient(describeMetadataQuorum()))
+					if code := errorcode.Of(response); code != 0 {
+						t.Errorf("node %d forwards a request: %s", c.Config.NodeID, errorcode.Name(code))
+					}
+				}
+			})
+		})
+	}
+}
