@@ -72,11 +72,17 @@ func newRelease(version, jars string) *release {
 	return &release{version: version, jars: filepath.Join(jars, "*"), archive: jars + ".jsa"}
 }
 
-// start starts a real Kafka server for n. It reads its classes from an archive, and so starts in half the time.
+// start starts a real Kafka server for n.
 func (r *release) start(t *testing.T, n *node) *server {
 	t.Helper()
+	return runServer(t, n, r.serverCommand(t, n))
+}
+
+// serverCommand returns the JVM of a server. It reads its classes from an archive, and so starts in half the time.
+func (r *release) serverCommand(t *testing.T, n *node) *exec.Cmd {
+	t.Helper()
 	r.archived.Do(func() { r.makeArchive(t) })
-	return runServer(t, n, r.java("info", "-XX:SharedArchiveFile="+r.archive, "InteropHost", "server", n.config))
+	return r.java("info", "-XX:SharedArchiveFile="+r.archive, "InteropHost", "server", n.config)
 }
 
 // makeArchive makes the archive, unless an earlier run has left it.
