@@ -155,6 +155,7 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 		return err
 	}
 	s.warnUnshared(conf, o.writeConfig)
+	s.warnOfQuorumSecurity(conf, options)
 	saveConfig, err := o.configWriter(in, conf)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"kstorage/internal/server/node"
 	"kstorage/internal/tools/autoformat"
 	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/quorumauth"
 )
 
 // dryRunResult is the JSON document of start --dry-run. Obstacles are errors.
@@ -39,6 +40,9 @@ func (s *session) dryRun(ctx context.Context, o *startOptions, in config.Input) 
 	warnings, err := check(conf, s.LocalHostName)
 	s.WarnAll(conf.Warnings)
 	s.WarnAll(warnings)
+	if invalid == nil { // otherwise conf has defaults in place of the invalid settings
+		s.WarnAll(quorumauth.Node{Config: conf, LocalHostName: s.LocalHostName}.Warnings())
+	}
 	if err := errors.Join(obstacles, err, s.checkNames(ctx, o, conf)); err != nil {
 		return err
 	}

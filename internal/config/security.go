@@ -80,6 +80,12 @@ func (c *Config) Conceal(err error) error {
 	})
 }
 
+// IsConcealed reports whether a config provider has read a part of a listener's setting from a file: see Conceal.
+func (c *Config) IsConcealed(listener, key string) bool {
+	p, _ := c.given(c.securityKey(listener, key))
+	return p.concealed
+}
+
 // hide replaces a value in a text, and quoted parts of the value.
 func hide(text, value string) string {
 	const hidden = "(hidden)"

@@ -18,6 +18,10 @@ func (c *Config) Unknown(key string) (reason string) {
 	return fmt.Sprintf("%s (%s): %v", key, c.Source(key), p.missing)
 }
 
+// HasReference reports whether a value still has a ${...}. The server may resolve it, with a provider or a variable
+// that this process lacks.
+func HasReference(value string) bool { return reference.MatchString(value) }
+
 // KnownInt is Int for a setting that may be unknown.
 func (c *Config) KnownInt(key string) evidence.Value[int] {
 	if reason := c.Unknown(key); reason != "" {

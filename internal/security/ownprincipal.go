@@ -1,0 +1,61 @@
+package security
+
+import (
+	"slices"
+	"strings"
+)
+
+// OwnPrincipal returns the principal that a node has on the listener of a node with the same settings. It opens no key
+// store, so the principal of a certificate is not known. Neither is one that a Java class may choose.
+func OwnPrincipal(protocol, mechanismKey string, get Lookup) (_ Principal, known bool) {
+	builder, _, _ := get("principal.builder.class")
+	if builder != "" && builder != kafkaPackage+"authenticator.DefaultKafkaPrincipalBuilder" {
+		return Principal{}, false
+	}
+	switch protocol {
+	case "PLAINTEXT":
+		return Anonymous, true
+	case "SSL":
+		clientAuth, _, isGiven := get("ssl.client.auth")
+		engine, _, _ := get("ssl.engine.factory.class")
+		asksForNone := !isGiven || strings.EqualFold(clientAuth, "none")
+		return Anonymous, asksForNone && engine == ""
+	case "SASL_PLAINTEXT", "SASL_SSL":
+		user := ownUser(mechanismKey, get)
+		return Principal{"User", user}, user != ""
+	}
+	return Principal{}, false
+}
+
+// ownUser returns the node's user of PLAIN or SCRAM, or "" if the settings do not show it.
+func ownUser(mechanismKey string, get Lookup) string {
+	mechanism, _ := defaultMechanism(mechanismKey, get)
+	line := newJAASLine(mechanismKey, mechanism, "")
+	if !isServed(mechanism) || line.hasLoginPlugin(get) {
+		return ""
+	}
+	modules, _, err := line.read(get)
+	if err != nil {
+		return ""
+	}
+	user := firstOption(modules, "username")
+	for _, m := range modules {
+		name, hasName := m.Options["username"]
+		isAmbiguous := hasName && name != user                       // Kafka mixes the names of all modules
+		isToken := strings.EqualFold(m.Options["tokenauth"], "true") // the principal is the token's owner
+		if isAmbiguous || isToken || !strings.HasPrefix(m.Name, kafkaPackage) {
+			return ""
+		}
+	}
+	return user
+}
+
+// hasLoginPlugin reports whether a Java class may supply other credentials than the LoginModule has.
+func (l jaasLine) hasLoginPlugin(get Lookup) bool {
+	keys := []string{"sasl.login.class", handlerKey, "sasl.client.callback.handler.class"}
+	return slices.ContainsFunc(keys, func(key string) bool {
+		ofMechanism, _ := l.class(key, get)
+		ofListener, _, _ := get(key)
+		return ofMechanism != "" || ofListener != ""
+	})
+}
