@@ -107,7 +107,7 @@ func fetcherOf(q raft.Request) (id raft.NodeID, ok bool) {
 func (h *quorumHandler) warnOfACL(r *wire.Request, q raft.Request) {
 	if vote, ok := q.(*raft.VoteRequest); ok && !h.rules.SuperUser(r.Principal) && h.warnedACL.add(vote.Replica.NodeID) {
 		h.log.Warn("A controller gets its permissions from an ACL. ACLs are loaded only while there is a leader: "+
-			"if all controllers are stopped, they cannot elect one. Add its user to super.users of all controllers",
+			"if all controllers are stopped, they cannot elect one. "+fixSuperUser(r.Principal),
 			"node", vote.Replica.NodeID, "user", r.Principal)
 	}
 }

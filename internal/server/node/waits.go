@@ -33,10 +33,9 @@ func (n *node) waitsFor(v *replica.View) string {
 	}
 	switch {
 	case n.isUnauthorized(v):
-		return fmt.Sprintf("authorization to join the quorum: other controllers refuse this node with %s. "+
-			"Add its principal (from its certificate or SASL username) to super.users of all controllers. "+
+		return fmt.Sprintf("authorization to join the quorum: other controllers refuse this node with %s. %s. "+
 			"For a controller, an ACL is not enough: it applies only while there is a leader",
-			errorcode.Name(int16(n.raftLoop.authError.Load())))
+			errorcode.Name(int16(n.raftLoop.authError.Load())), n.fixOwnSuperUser())
 	case refusal != "":
 		return refusal
 	case len(v.AwaitedVoters) > 0:

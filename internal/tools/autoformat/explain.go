@@ -11,6 +11,7 @@ import (
 
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/security"
 	"kstorage/internal/tools/remote"
 )
 
@@ -41,7 +42,7 @@ func fixPermission(api kmsg.Key) string {
 	if api == kmsg.DescribeCluster {
 		fix += ", or " + fixPassID
 	}
-	return fix
+	return fix + "\n" + security.AnonymousCaveat
 }
 
 // explain describes a failed request to a node. Where does not change from one attempt to the next, because each change

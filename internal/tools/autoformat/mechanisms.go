@@ -79,7 +79,8 @@ func (n *node) manualBootstrap() (string, error) {
 	if len(n.Scram) > 0 {
 		lines = append(lines, "add your --add-scram options to that command")
 	}
-	lines = append(lines, "or enable PLAIN or SCRAM on that listener too, with a user for the nodes: see docs/security.md")
+	lines = append(lines, "or enable PLAIN or SCRAM on that listener too, with a user for the nodes, "+
+		"and keep sasl.mechanism.controller.protocol: see docs/security.md")
 	return strings.Join(lines, "\n"), nil
 }
 

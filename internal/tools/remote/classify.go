@@ -16,6 +16,7 @@ import (
 
 	"kstorage/internal/base/nss"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/security"
 	"kstorage/internal/security/certpath"
 )
 
@@ -45,7 +46,8 @@ func forBoth(fix string) Fix { return Fix{Client: fix, Node: fix} }
 // codeFixes has the way out for the error codes whose meaning does not depend on the request.
 var codeFixes = map[*kerr.Error]Fix{
 	kerr.ClusterAuthorizationFailed: {
-		Client: "give the user of this client an ACL for the cluster: DESCRIBE to read, ALTER to make changes",
+		Client: "give the user of this client an ACL for the cluster: DESCRIBE to read, ALTER to make changes\n" +
+			security.AnonymousCaveat,
 	},
 	kerr.UnsupportedSaslMechanism: {
 		Client: "set sasl.mechanism to one that the listener supports",

@@ -1,0 +1,29 @@
+package node
+
+import (
+	"slices"
+
+	"kstorage/internal/security"
+)
+
+// fixSuperUser returns the advice for another controller that is not a super user.
+func fixSuperUser(principal security.Principal) string {
+	if principal == security.Anonymous {
+		return security.FixAnonymousController
+	}
+	return "Add its user to super.users of all controllers"
+}
+
+// fixOwnSuperUser returns the advice for this node if the controllers do not authorize it.
+func (n *node) fixOwnSuperUser() string {
+	const fix = "Add its principal (from its certificate or SASL username) to super.users of all controllers"
+	name := n.Config.ControllerListener()
+	authenticates := func(l listen) bool { return l.Name == name && !l.Security.AllowsAnonymous() }
+	switch {
+	case n.Config.Protocols[name] == "PLAINTEXT":
+		return security.FixAnonymousController
+	case n.settings.ToControllers.Mechanism() != nil, slices.ContainsFunc(n.settings.Listeners, authenticates):
+		return fix
+	}
+	return fix + "; " + security.AnonymousCaveat
+}
