@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
 
@@ -64,7 +65,7 @@ func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, 
 		if errors.As(err, new(*problem.Problem)) { // the node is of the wrong kind
 			return Node{}, err
 		}
-		failed := d.options.explain(n, bootstrapRequest, err)
+		failed := d.explain(n, err)
 		if d.mayLackUser(err) {
 			unknownUser = cmp.Or(unknownUser, error(failed))
 			continue
@@ -72,10 +73,6 @@ func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, 
 		isRefused := errors.As(err, new(*remote.Refusal))
 		if isRefused && !refusesWhileLoading(err, d.options.Controllers) { // the other nodes would refuse too
 			return Node{}, failed
-		}
-		if errors.Is(err, kerr.UnsupportedVersion) {
-			failed.Fix = "if the quorum has no leader yet, start its controllers and check their logs\n" +
-				"if metadata.version is below 3.7-IV0, ask a broker with --bootstrap-server"
 		}
 		errs = append(errs, failed)
 	}
@@ -87,6 +84,27 @@ func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, 
 		return Node{}, errors.Join(append(errs, unknownUser)...)
 	}
 	return Node{}, d.awaitUser(unknownUser)
+}
+
+// explain describes the failure of a bootstrap address. A controller loads its metadata.version, its ACLs and, in
+// Kafka, its SCRAM users only when there is a leader. Each of them has its own error code until then.
+func (d *discovery) explain(n Node, err error) *problem.Problem {
+	p := d.options.explain(n, bootstrapRequest, err)
+	if !d.options.Controllers {
+		return p
+	}
+	switch {
+	case d.mayLackUser(err):
+		p.Fix += "\nif they are correct, start the missing voters: " +
+			"a controller may not know the SCRAM user until it has a leader\n" + health.FixSCRAM
+	case errors.Is(err, kerr.UnsupportedVersion):
+		p.Fix = "if the quorum has no leader yet, start its controllers and check their logs\n" +
+			"if metadata.version is below 3.7-IV0, ask a broker with --bootstrap-server\n" + health.FixSecuredQuorum
+	case errors.Is(err, kerr.UnknownServerError):
+		p.Fix = "check the log of the controller, and start the missing voters: " +
+			"until there is a leader, an authorizer accepts only super users\n" + health.FixSecuredQuorum
+	}
+	return p
 }
 
 // mayLackUser reports whether a node has refused a SCRAM user. These users are in the metadata, so a new controller has

@@ -121,4 +121,7 @@ func (s *Status) AddCensus(c *Census) {
 	if c.mayLackFirstLeader(s.Outage.Cause) {
 		s.Outage.Fix += "\n" + formatMistakes()
 	}
+	if c.mayRefuseEachOther(s.Outage.Cause) {
+		s.Outage.Fix += "\n" + FixSecuredQuorum
+	}
 }
