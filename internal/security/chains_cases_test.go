@@ -1,17 +1,21 @@
 package security
 
 import (
+	"bytes"
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
+	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"fmt"
 	"math/big"
 	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -254,6 +258,18 @@ func descend(root *pki.Certificate, intermediates int) (chain []*pki.Certificate
 	return slices.Insert(chain, 0, issuer.Issue(testHost, forTestHost))
 }
 
+// issueWithSalt signs a leaf with RSA-PSS. By default, OpenSSL 3.0 takes the longest salt that fits the key.
+func issueWithSalt(ca *pki.Certificate, length int) *pki.Certificate {
+	c := ca.Issue(testHost, forTestHost, func(d *pki.Draft) { d.SignatureAlgorithm = x509.SHA256WithRSAPSS })
+	withSalt := func(b []byte) []byte {
+		return bytes.ReplaceAll(b, der(tagged(2, true, der(sha256.Size))), der(tagged(2, true, der(length))))
+	}
+	digest := sha256.Sum256(withSalt(c.RawTBSCertificate))
+	signature := pki.Must(ca.Key.Sign(rand.Reader, digest[:], &rsa.PSSOptions{SaltLength: length, Hash: crypto.SHA256}))
+	c.Certificate = pki.Must(x509.ParseCertificate(bytes.Replace(withSalt(c.Raw), c.Signature, signature, 1)))
+	return c
+}
+
 // shapeCases has chains in another order, and with missing, spare, renewed or cross-signed CAs.
 func shapeCases() (cases []chainCase) {
 	add := func(name string, chain []*pki.Certificate, trust ...*pki.Certificate) {
@@ -296,6 +312,22 @@ func shapeCases() (cases []chainCase) {
 		again := pki.SelfSigned(testHost, forTestHost, option, pki.WithKey(first.Key))
 		add("renewed self-signed "+name+", the old one trusted", list(again), first)
 	}
+
+	resigned := pki.Root("root", pki.WithKey(root.Key))
+	bound := root.Issue(testHost, forTestHost, pki.IssuerAlways)
+	add("re-signed root, the new one trusted", list(bound), resigned)
+	add("re-signed root, the old one sent", list(bound, root), resigned)
+	add("re-signed root, both trusted", list(bound), resigned, root)
+
+	rsaRoot := pki.Root("root", pki.WithKey(rsaKey()))
+	add("RSA-PSS, a salt as long as the hash", list(issueWithSalt(rsaRoot, sha256.Size)), rsaRoot)
+	add("RSA-PSS, the longest salt", list(issueWithSalt(rsaRoot, rsaKey().Size()-sha256.Size-2)), rsaRoot)
+
+	constrained := root.IssueCA("sub", func(d *pki.Draft) { d.PermittedDNSDomains = []string{"example.com"} })
+	urn := func(d *pki.Draft) { d.URIs = []*url.URL{{Scheme: "urn", Opaque: "example:node"}} }
+	withURN := list(constrained.Issue(testHost, forTestHost, urn), constrained)
+	add("URN below a constrained intermediate", withURN, root)
+	add("URN below a constrained intermediate that is trusted", withURN, root, constrained)
 
 	cross := other.IssueCA("root", pki.WithKey(root.Key))
 	oldCross := other.IssueCA("root", pki.WithKey(root.Key), pki.Expired)

@@ -32,10 +32,30 @@ const (
 // onlyWeRefuse has the cases that package x509 cannot follow, with the cause that the error and the start must name.
 // COMPAT.md lists them.
 var onlyWeRefuse = map[string]string{
-	"leaf: SHA-1":                        "is signed with ECDSA-SHA1",
-	"intermediate: SHA-1":                "is signed with ECDSA-SHA1",
-	"intermediate out of order: SHA-1":   "is signed with ECDSA-SHA1",
-	"new key of a CA with path length 0": "has the path length 0",
+	"leaf: SHA-1":                          "is signed with ECDSA-SHA1",
+	"intermediate: SHA-1":                  "is signed with ECDSA-SHA1",
+	"intermediate out of order: SHA-1":     "is signed with ECDSA-SHA1",
+	"new key of a CA with path length 0":   "has the path length 0",
+	"RSA-PSS, the longest salt":            "which kstorage cannot verify",
+	"URN below a constrained intermediate": "urn:example:node",
+}
+
+// onlyJavaRefuses has the chains that we accept from a peer, with the warning of a listener that has one as its own.
+// COMPAT.md lists them.
+var onlyJavaRefuses = map[string]string{
+	"leaf: empty key usage":                  "lacks digitalSignature",
+	"leaf: keyCertSign":                      "lacks digitalSignature",
+	"leaf: keyEncipherment":                  "lacks digitalSignature",
+	"leaf: nsCertType client":                "nsCertType lacks server",
+	"leaf: nsCertType server":                "",
+	"intermediate: another authority key id": "another key identifier",
+	"intermediate: another authority serial": "another serial number",
+	"re-signed root, the new one trusted":    "another serial number",
+	"re-signed root, the old one sent":       "another serial number",
+	"namesake of the root at the end":        "",
+	"6 intermediates in reverse":             "",
+	"7 intermediates in reverse":             "",
+	"9 intermediates in reverse":             "",
 }
 
 // onlyWeAccept has the hosts that Java matches with no certificate. COMPAT.md has them.
@@ -130,7 +150,7 @@ func (c chainCase) asServer(t *testing.T, clientAuth string) error {
 
 // ownWarnings returns what a node reports about the chain in its own key store.
 func (c chainCase) ownWarnings(t *testing.T) (text string) {
-	server, err := ReadServer("SSL", properties(t, owning(c.chain...), trusting(c.trust...)), nil)
+	server, err := ReadServer("SSL", properties(t, ListenerKey+"=SSL", owning(c.chain...), trusting(c.trust...)), nil)
 	for _, warning := range problem.All(cmp.Or(err, server.Warnings())) {
 		text += warning.Error() + "\n"
 	}
@@ -154,6 +174,16 @@ func TestChainsAsInKafka(t *testing.T) {
 	}
 	for _, c := range cases {
 		java := recorded[c.name]
+		if name := strings.TrimSuffix(c.host, "."); slices.Contains([]string{"kafka", "first", "last"}, name) {
+			java.serverName = []string{name} // Java sends no name without a dot
+		}
+		warning, differs := onlyJavaRefuses[c.name]
+		if differs {
+			if !slices.Contains(slices.Concat(java.ofClient, java.ofServer), refuses) {
+				t.Errorf("%s: Java accepts it too", c.name)
+			}
+			java.ofClient, java.ofServer = []string{accepts}, []string{accepts}
+		}
 		serverName, err := c.asClient(t)
 		if !slices.Contains(java.serverName, serverName) {
 			t.Errorf("%s: the server name is %s, and in Java %q", c.name, serverName, java.serverName)
@@ -165,8 +195,8 @@ func TestChainsAsInKafka(t *testing.T) {
 		c.compare(t, "listener that requires it", c.asServer(t, "required"), java.ofServer)
 		c.compare(t, "listener that requests it", c.asServer(t, "requested"), java.ofServer)
 
-		warnings, cause := c.ownWarnings(t), onlyWeRefuse[c.name]
-		if !strings.Contains(warnings, cause) || (err == nil && warnings != "") {
+		warnings, cause := c.ownWarnings(t), cmp.Or(warning, onlyWeRefuse[c.name])
+		if !strings.Contains(warnings, cause) || (err == nil && cause == "" && warnings != "") {
 			t.Errorf("%s: the client has the error %v, and the start reports %q", c.name, err, warnings)
 		}
 	}

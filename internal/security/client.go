@@ -77,7 +77,7 @@ func (c *Client) readTLS(get Lookup) error {
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
 	}
-	c.warnings.addAll(c.tls.checkKeys(c.tls.newest.roots, certpath.Any)) // the server may ask for no certificate
+	c.warnings.addAll(c.tls.faults(c.tls.newest))
 	c.tls.max = min(c.tls.max, limit)
 	if c.tls.max < c.tls.min {
 		value, where, _ := get("ssl.protocol")
@@ -140,9 +140,9 @@ func (c *Client) Stores() *Stores {
 	return c.tls.Stores
 }
 
-// verify checks the chain and the name of the server's certificate as a Java client does.
+// verify checks the chain and the name of the server's certificate.
 func (c *Client) verify(roots *certpath.Anchors, host string, ownName func() string, state tls.ConnectionState) error {
-	if _, err := roots.Verify(state.PeerCertificates, serverUse(state.CipherSuite), time.Now()); err != nil {
+	if _, err := roots.Verify(state.PeerCertificates, certpath.Server, time.Now()); err != nil {
 		return err
 	}
 	leaf := state.PeerCertificates[0]
@@ -150,12 +150,4 @@ func (c *Client) verify(roots *certpath.Anchors, host string, ownName func() str
 		return nil
 	}
 	return x509.HostnameError{Certificate: leaf, Host: host}
-}
-
-// serverUse returns what a cipher suite asks of the server's certificate.
-func serverUse(suite uint16) certpath.Use {
-	if strings.HasPrefix(tls.CipherSuiteName(suite), "TLS_RSA_") {
-		return certpath.DecryptingServer
-	}
-	return certpath.Server
 }

@@ -25,7 +25,7 @@
 //
 // A store is reloaded when its file has changed, and applies from the next connection on. There are no session tickets,
 // so each new connection is checked against the newest trust store. Open connections stay open. An unusable new file
-// changes nothing.
+// changes nothing, nor does a key store that fails a check which the previous one passes.
 //
 // # Principals
 //

@@ -13,6 +13,7 @@ import (
 	"unicode/utf16"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/security/certpath"
 )
 
 var errKeyPassword = errors.New("the password of its key is missing or wrong")
@@ -62,12 +63,28 @@ func (s *store) keys(entries []entry, password string, w *warnings) ([]tls.Certi
 	if len(keys) == 0 {
 		return nil, s.failed(cmp.Or(failure, errors.New("it has no private key")))
 	}
+	return keys, nil
+}
+
+// keysFor leaves out the keys that peers would refuse in a role, unless none would remain.
+func keysFor(role certpath.Use, keys []tls.Certificate, roots *certpath.Anchors) []tls.Certificate {
+	fitting := slices.DeleteFunc(slices.Clone(keys), func(c tls.Certificate) bool { return !roots.Fits(c.Leaf, role) })
+	if len(fitting) == 0 {
+		return keys
+	}
+	return fitting
+}
+
+// warnOfPrincipals warns if the principal depends on which of the keys is used.
+func warnOfPrincipals(keys []tls.Certificate, where string, w *warnings) {
+	if len(keys) == 0 {
+		return
+	}
 	preferred := keys[0].Leaf.Subject.String()
 	if slices.ContainsFunc(keys, func(c tls.Certificate) bool { return c.Leaf.Subject.String() != preferred }) {
-		w.add(fmt.Sprintf("ssl.keystore has keys for several principals, and kstorage prefers %q", preferred), s.where,
+		w.add(fmt.Sprintf("ssl.keystore has keys for several principals, and kstorage prefers %q", preferred), where,
 			"if that is the wrong one, use a store with one key")
 	}
-	return keys, nil
 }
 
 // hashBucket returns the bucket of an alias in a Java HashMap of the default capacity.

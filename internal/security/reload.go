@@ -16,7 +16,11 @@ import (
 // Stores are the key store and the trust store of a listener, or of outgoing connections. Each is reloaded when its
 // file has changed, even if the other one is unusable. A nil *Stores has no certificate.
 type Stores struct {
-	get Lookup
+	get        Lookup
+	side       side
+	uses       []certpath.Use    // what peers may ask of a key, which must allow one of them
+	peers      []certpath.Peer   // the programs that must accept the keys, the most lenient first
+	serverKeys []tls.Certificate // those that a listener with this key store has at the start
 	// These allow a new certificate to have another subject, or to lack a host name of the old one.
 	allowDNChanges, allowSANChanges bool
 
@@ -24,6 +28,7 @@ type Stores struct {
 	newest      certificates // the last usable contents of each store
 	trust, keys watchedFile
 	onReload    func(error) // may be nil
+	onFault     func(error) // may be nil
 }
 
 // certificates are those of one side of a connection.
@@ -35,7 +40,12 @@ type certificates struct {
 }
 
 func openStores(get Lookup, of side, w *warnings) (*Stores, error) {
-	s := &Stores{get: get}
+	s := &Stores{
+		get:   get,
+		side:  of,
+		uses:  []certpath.Use{certpath.Any}, // a server may ask for no certificate
+		peers: []certpath.Peer{certpath.Kstorage, certpath.Kafka},
+	}
 	s.allowDNChanges, s.allowSANChanges = isTrue(get, "ssl.allow.dn.changes"), isTrue(get, "ssl.allow.san.changes")
 	s.keys.path, _, _ = get("ssl.keystore.location")
 	s.trust.path, _, _ = get("ssl.truststore.location")
@@ -56,7 +66,9 @@ func openStores(get Lookup, of side, w *warnings) (*Stores, error) {
 		trustErr = nil
 	}
 	keys, keysErr := keyStore(get, w)
-	s.newest = certificates{roots: roots, rootsFrom: rootsFrom}.withKeys(keys)
+	s.newest = certificates{roots: roots, rootsFrom: rootsFrom}.withKeys(keysFor(of.role(), keys, roots))
+	s.serverKeys = keysFor(certpath.Server, keys, roots)
+	warnOfPrincipals(s.newest.keys, s.keyStore(), w)
 	return s, errors.Join(trustErr, keysErr)
 }
 
@@ -88,6 +100,24 @@ func (s *Stores) OnReload(report func(error)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.onReload = report
+}
+
+// OnFault sets the function that is called if peers may refuse a key that is in use after a reload. warn runs during a
+// handshake, so it must not block.
+func (s *Stores) OnFault(warn func(error)) {
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.onFault = warn
+}
+
+// Reload reads the files that have changed, which otherwise waits for the next connection.
+func (s *Stores) Reload() {
+	if s != nil {
+		s.current()
+	}
 }
 
 // Expiry returns when the preferred certificate expires, if there is one.
@@ -128,6 +158,9 @@ func (s *Stores) Refused() string {
 	if why == nil {
 		issuer, _ := certificateName(now.certificate.Leaf.RawIssuer)
 		why = fmt.Errorf("their trust stores may lack its CA, %s", issuer)
+		if err := now.roots.CheckOwn(parsedChain(now.certificate), certpath.Client, certpath.Kafka, time.Now()); err != nil {
+			why = fmt.Errorf("if they run Kafka: %w; otherwise %w", err, why)
+		}
 	}
 	return fmt.Sprintf("%s: %v", s.keyStore(), why)
 }
@@ -142,84 +175,9 @@ func (s *Stores) keyStore() string {
 	return fmt.Sprintf("%s (%s)", store, where)
 }
 
-// checkReplacement refuses a new certificate that has another subject or lacks a host name of the old one, as Kafka
-// does. Other nodes would reject this node, or see another principal. For the same reason, this node's trust store must
-// accept the new certificate if it accepts the old one. These checks do not apply at the start.
-func (s *Stores) checkReplacement(changed certificates) error {
-	before, after := s.newest.certificate, changed.certificate
-	if before == nil || after == nil {
-		return nil
-	}
-	if err := s.checkAcceptance(changed.roots, before, after); err != nil {
-		return err
-	}
-	old, _ := certificateName(before.Leaf.RawSubject)
-	name, _ := certificateName(after.Leaf.RawSubject)
-	what, key := "", "ssl.allow.dn.changes"
-	if !strings.EqualFold(old, name) && !s.allowDNChanges {
-		what = fmt.Sprintf("the new certificate is for %s, the previous one for %s", name, old)
-	} else if !s.allowSANChanges {
-		key = "ssl.allow.san.changes"
-		hosts := hostsOf(after)
-		for _, host := range hostsOf(before) {
-			if !slices.Contains(hosts, host) {
-				what = fmt.Sprintf("the new certificate is not for %s, but the previous one is", host)
-			}
-		}
-	}
-	if what == "" {
-		return nil
-	}
-	return &problem.Problem{
-		What:  what,
-		Where: s.keyStore(),
-		Fix: "replace it with the correct certificate\nif the change is intended, restart the node, " +
-			"or set " + key + "=true before",
-	}
-}
-
-// checkAcceptance refuses a new certificate that peers would refuse, if they have the same trust store and accept the
-// old one. One that is itself in the trust store has no dates for Kafka, but it has for other clients.
-func (s *Stores) checkAcceptance(roots *certpath.Anchors, before, after *tls.Certificate) error {
-	if roots == nil {
-		return nil
-	}
-	for _, use := range []certpath.Use{certpath.Server, certpath.DecryptingServer} {
-		if _, err := verifyOwn(roots, before, use); err != nil {
-			continue
-		}
-		if _, err := verifyOwn(roots, after, use); err != nil {
-			return &problem.Problem{
-				What:  "this node's trust store does not accept the new certificate: " + err.Error(),
-				Where: s.keyStore(),
-				Fix:   "replace it with the correct certificate, or first add its CA to the trust stores of all nodes",
-				Err:   err,
-			}
-		}
-		break
-	}
-	if now := time.Now(); certpath.IsCurrent(before.Leaf, now) && !certpath.IsCurrent(after.Leaf, now) {
-		return &problem.Problem{
-			What:  "the new certificate " + outsideDates(after.Leaf, now),
-			Where: s.keyStore(),
-			Fix:   "replace it with a certificate that is valid now, and check the clock of this host",
-		}
-	}
-	return nil
-}
-
 func isTrue(get Lookup, key string) bool {
 	value, _, _ := get(key)
 	return strings.EqualFold(value, "true")
-}
-
-// hostsOf returns the names and addresses of hosts that a certificate is for.
-func hostsOf(c *tls.Certificate) []string {
-	hosts := slices.Clone(c.Leaf.DNSNames)
-	for _, ip := range c.Leaf.IPAddresses {
-		hosts = append(hosts, ip.String())
-	}
-	return hosts
 }
 
 // current reloads the stores whose files have changed, and returns the certificates. If a file is unusable, the old
@@ -229,13 +187,21 @@ func hostsOf(c *tls.Certificate) []string {
 func (s *Stores) current() certificates {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.trust.reload(s.reloadTrust, s.onReload) {
+	before := s.newest
+	hasNewTrust := s.trust.reload(s.reloadTrust, s.onReload)
+	if hasNewTrust {
 		s.keys.retryAt = time.Time{} // a refused certificate may have waited for its CA
 	}
-	s.keys.reload(s.reloadKeys, s.onReload)
+	hasNewKeys := s.keys.reload(s.reloadKeys, s.onReload)
+	if (hasNewTrust || hasNewKeys) && s.onFault != nil {
+		if err := s.checkReloaded(before); err != nil {
+			s.onFault(err)
+		}
+	}
 	return s.newest
 }
 
+// reloadTrust applies each readable trust store, even one that refuses the own keys, so that a CA can be removed.
 func (s *Stores) reloadTrust() error {
 	roots, rootsFrom, err := trustStore(s.get, new(warnings))
 	switch {
@@ -254,9 +220,9 @@ func (s *Stores) reloadKeys() error {
 	if err != nil {
 		return err
 	}
-	changed := s.newest.withKeys(keys)
-	if err := s.checkReplacement(changed); err != nil {
-		return err
+	changed := s.newest.withKeys(keysFor(s.side.role(), keys, s.newest.roots))
+	if fault := s.checkReplacement(changed); fault != nil {
+		return refusal{fault}
 	}
 	s.newest = changed
 	return nil

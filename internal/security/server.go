@@ -79,7 +79,11 @@ func (s *Server) readTLS(get Lookup, hasSASL bool) error {
 	if s.clientAuth != tls.NoClientCert && s.tls.newest.roots == nil {
 		errs[5] = s.withoutTrustStore(get)
 	}
-	s.warnings.addAll(s.tls.checkKeys(s.tls.newest.roots, s.tls.ownUse()))
+	s.tls.uses = s.tls.serverUses()
+	if !isSet(get, ListenerKey) { // Kafka does not connect to the metrics port
+		s.tls.peers = []certpath.Peer{certpath.Kstorage}
+	}
+	s.warnings.addAll(s.tls.faults(s.tls.newest))
 	return errors.Join(errs[:]...)
 }
 
@@ -222,8 +226,8 @@ func (s *Server) TLS() *tls.Config {
 	}}
 }
 
-// verifyClient checks the certificate of a client, if it has sent one, as a Java server does. Package tls only asks for
-// it, because Go's own check differs from Java's.
+// verifyClient checks the certificate of a client, if it has sent one. Package tls only asks for it, because Go's own
+// check refuses chains with which Kafka runs.
 func verifyClient(roots *certpath.Anchors, state tls.ConnectionState) error {
 	chain := state.PeerCertificates
 	if len(chain) == 0 {

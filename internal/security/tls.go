@@ -27,6 +27,13 @@ const (
 	serverSide
 )
 
+func (s side) role() certpath.Use {
+	if s == serverSide {
+		return certpath.Server
+	}
+	return certpath.Client
+}
+
 // readSettings reads the settings and the stores that they name. Errors are *problem.Problem, joined if there are
 // several.
 func readSettings(get Lookup, of side, w *warnings) (*settings, error) {
@@ -146,23 +153,23 @@ func (s *settings) canUseTLS12(isNode bool) bool {
 	if s.min > tls.VersionTLS12 {
 		return false
 	}
-	for _, own := range s.newest.keys {
+	for _, own := range s.serverKeys {
 		for _, id := range s.ciphers {
 			if strings.Contains(tls.CipherSuiteName(id), "_RSA_") == (own.Leaf.PublicKeyAlgorithm == x509.RSA) {
 				return true
 			}
 		}
 	}
-	return !isNode || len(s.newest.keys) == 0
+	return !isNode || len(s.serverKeys) == 0
 }
 
-// ownUse returns what the cipher suites of a listener ask of its certificate. With suites of both kinds, that depends
-// on the client.
-func (s *settings) ownUse() certpath.Use {
-	if slices.ContainsFunc(s.ciphers, func(id uint16) bool { return serverUse(id) != certpath.Server }) {
-		return certpath.Any
+// serverUses returns what the cipher suites of a listener may ask of its certificate.
+func (s *settings) serverUses() []certpath.Use {
+	decrypts := func(suite uint16) bool { return strings.HasPrefix(tls.CipherSuiteName(suite), "TLS_RSA_") }
+	if slices.ContainsFunc(s.ciphers, decrypts) {
+		return []certpath.Use{certpath.Server, certpath.DecryptingServer}
 	}
-	return certpath.Server
+	return []certpath.Use{certpath.Server}
 }
 
 // maxVersion returns the version that ssl.protocol names. It is a limit for clients; for servers it has no effect.

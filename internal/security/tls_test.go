@@ -57,16 +57,16 @@ func TestProtocol(t *testing.T) {
 	checkProblem(t, err, "below the enabled versions")
 }
 
-// In a suite TLS_RSA_*, the key of the server decrypts. In all others it signs.
+// In a suite TLS_RSA_*, the key of the server decrypts. In all others it signs. Only Kafka insists on that.
 func TestKeyUsageFitsTheSuite(t *testing.T) {
 	ca := pki.Root("ca")
 	keys := owning(ca.Issue("node", forTestHost, pki.WithKey(rsaKey()), keyUsage(x509.KeyUsageKeyEncipherment)))
 	for suite, want := range map[string]bool{
 		"TLS_RSA_WITH_AES_128_GCM_SHA256": true, "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256": false,
 	} {
-		s := newServer(t, "SSL", nil, keys, trusting(ca), "ssl.cipher.suites="+suite)
+		s := newServer(t, "SSL", nil, ListenerKey+"=SSL", keys, trusting(ca), "ssl.cipher.suites="+suite)
 		_, _, err := connect(t, s.TLS(), newClient(t, trusting(ca), "ssl.cipher.suites="+suite).TLS(testHost))
-		if (err == nil) != want || (s.Warnings() == nil) != want {
+		if err != nil || (s.Warnings() == nil) != want {
 			t.Errorf("%s: error %v, warnings %v", suite, err, s.Warnings())
 		}
 	}

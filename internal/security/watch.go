@@ -1,6 +1,7 @@
 package security
 
 import (
+	"errors"
 	"os"
 	"time"
 )
@@ -16,6 +17,11 @@ type watchedFile struct {
 	failure string      // the last one that was reported; "": the file is in use
 	retryAt time.Time   // while failure is set, the file is read again from then on
 }
+
+// refusal is the error about a file that is complete, but must not replace the previous one.
+type refusal struct{ error }
+
+func (r refusal) Unwrap() error { return r.error }
 
 // changed reports whether the file was written, replaced or removed since the last call.
 func (f *watchedFile) changed() bool {
@@ -41,7 +47,8 @@ func (f *watchedFile) reload(read func() error, report func(error)) bool {
 	}
 	err := read()
 	f.retryAt = time.Now().Add(retryInterval)
-	failsDifferently := err != nil && !changed && f.failure != err.Error()
+	isComplete := !changed || errors.As(err, new(refusal))
+	failsDifferently := err != nil && isComplete && f.failure != err.Error()
 	switch {
 	case err == nil:
 		f.failure = ""

@@ -2,6 +2,7 @@ package certpath
 
 import (
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,12 +24,17 @@ const fixChain = "give its owner a key store with only its certificate, followed
 
 // Subject returns the subject of a certificate for a message. A peer chooses it, so it is cut and made printable.
 func Subject(c *x509.Certificate) string {
+	const maxParts = 70 // more than the message shows; pkix.Name.String takes quadratic time
+	name := c.Subject
+	if len(name.Names) > maxParts {
+		name = pkix.Name{ExtraNames: name.Names[len(name.Names)-maxParts:]}
+	}
 	printable := strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r
 		}
 		return '?'
-	}, c.Subject.String())
+	}, name.String())
 	return fmt.Sprintf("%.200s", printable)
 }
 
@@ -41,7 +47,7 @@ func (p path) place(c *x509.Certificate) string {
 }
 
 // fault returns the error about a certificate. what continues the sentence that begins with its subject.
-func (p path) fault(c *x509.Certificate, what, fix string) error {
+func (p path) fault(c *x509.Certificate, what, fix string) *Error {
 	return &Error{Reason: fmt.Sprintf("%s (%s) %s", Subject(c), p.place(c), what), Fix: fix}
 }
 
@@ -56,7 +62,7 @@ func (p path) outdated(c *x509.Certificate) error {
 }
 
 // explain returns the cause of an error of package x509, which calls most faults of a CA an unknown authority.
-func (p path) explain(err error, now time.Time) error {
+func (p path) explain(err error, use Use, now time.Time) error {
 	top := p.links[len(p.links)-1]
 	endsInUnknownRoot := p.anchor == nil && len(p.links) > 1 && isSelfIssued(top)
 	if endsInUnknownRoot { // as an anchor, it would have none of the faults of a link
@@ -77,6 +83,10 @@ func (p path) explain(err error, now time.Time) error {
 	switch invalid.Reason {
 	case x509.Expired: // a CA of the system
 		return p.outdated(invalid.Cert)
+	case x509.IncompatibleUsage: // below a CA of the system
+		if fault := p.checkRole(use); fault != nil {
+			return fault
+		}
 	case x509.TooManyIntermediates:
 		what := fmt.Sprintf("has the path length %d, but more CAs follow it", invalid.Cert.MaxPathLen)
 		return p.fault(invalid.Cert, what, "have the certificate signed by a CA that the path length allows")

@@ -48,7 +48,7 @@ func decodeExtension(c *x509.Certificate, id asn1.ObjectIdentifier, value any) b
 	return err == nil
 }
 
-// checkExtensions refuses the critical extensions that Java refuses.
+// checkExtensions refuses a critical extension that nothing here enforces (RFC 5280, 4.2).
 func (p path) checkExtensions(c *x509.Certificate) error {
 	const fix = "have it issued again without marking that extension as critical"
 	for _, e := range c.Extensions {

@@ -15,11 +15,13 @@ func isHostName(name string) bool {
 	return !slices.ContainsFunc(strings.Split(name, "."), func(label string) bool { return !hostLabel.MatchString(label) })
 }
 
-// ServerName returns what a Java client sends as the name of a server (SNI), or "" if it sends none. It sends only a
-// host name with a dot. A Java server ends the handshake if it gets an illegal name, such as one with an underscore.
+// ServerName returns what a client sends as the name of a server (SNI), or "" if it sends none. A Java server ends the
+// handshake if it gets an illegal name, such as one with an underscore.
+//
+// Unlike Kafka: a name without a dot is sent too, because a listener with several keys chooses one by that name.
 func ServerName(host string) string {
 	name := strings.TrimSuffix(host, ".")
-	if !strings.Contains(name, ".") || !isHostName(name) || net.ParseIP(name) != nil {
+	if !isHostName(name) || net.ParseIP(name) != nil {
 		return ""
 	}
 	return name

@@ -55,11 +55,12 @@ func (p path) checkSignature(link int) error {
 		return nil
 	}
 	algorithm := c.SignatureAlgorithm.String()
+	fix := "have it signed again with SHA-256, and with an RSA or EC key"
 	if c.SignatureAlgorithm == x509.UnknownSignatureAlgorithm {
 		algorithm = "an algorithm"
+		fix += "; with RSA-PSS, the salt must be as long as the hash"
 	}
-	return p.fault(c, fmt.Sprintf("is signed with %s, which kstorage cannot verify", algorithm),
-		"have it signed again with SHA-256, and with an RSA or EC key")
+	return p.fault(c, fmt.Sprintf("is signed with %s, which kstorage cannot verify", algorithm), fix)
 }
 
 // checkIssuer refuses an issuer that may not sign certificates. Version 1 has no extensions, so it cannot say that it

@@ -2,12 +2,12 @@ package certpath
 
 import (
 	"crypto/x509"
-	"encoding/asn1"
 	"fmt"
 	"slices"
 )
 
-// Use is what a peer does with its certificate, and so what the leaf must allow.
+// Use is what a peer does with its certificate, and so what the leaf must allow. The key usage and the Netscape
+// type count only in CheckOwn.
 type Use struct {
 	role         string
 	key          x509.KeyUsage
@@ -31,24 +31,26 @@ var (
 	Any = Use{extended: x509.ExtKeyUsageAny}
 )
 
-// checkUse checks the leaf as Java's EndEntityChecker does.
-func (p path) checkUse(use Use) error {
-	leaf := p.chain[0]
-	lacks := func(extension, value string) error {
-		return p.fault(leaf, fmt.Sprintf("is not a %s certificate: its %s lacks %s", use.role, extension, value),
-			fmt.Sprintf("have it issued again with %s in its %s", value, extension))
-	}
-	switch {
-	case use == Any, len(p.links) == 0: // without links, the leaf itself is one of the system's CAs
+// Fits reports whether the extended key usage of a leaf allows a use, or does not count because the leaf is an anchor.
+func (a *Anchors) Fits(leaf *x509.Certificate, use Use) bool {
+	return use == Any || a.has(leaf) || allowsExtendedUsage(leaf, use.extended)
+}
+
+// checkRole checks the extended key usage of the leaf.
+func (p path) checkRole(use Use) error {
+	if use == Any || allowsExtendedUsage(p.chain[0], use.extended) {
 		return nil
-	case !allowsKeyUsage(leaf, use.key):
-		return lacks("key usage", use.keyName)
-	case !allowsExtendedUsage(leaf, use.extended):
-		return lacks("extended key usage", use.extendedName)
-	case !allowsNetscapeType(leaf, use.netscapeBit):
-		return lacks("nsCertType", use.role)
 	}
-	return nil
+	fault := p.lacks(use, "extended key usage", use.extendedName)
+	fault.Fix += ", or use a JKS or PKCS12 store with one key for serverAuth and one for clientAuth, " +
+		"for which Kafka needs ssl.keymanager.algorithm=PKIX"
+	return fault
+}
+
+// lacks returns the error about a leaf whose extension does not allow a use.
+func (p path) lacks(use Use, extension, value string) *Error {
+	return p.fault(p.chain[0], fmt.Sprintf("is not a %s certificate: its %s lacks %s", use.role, extension, value),
+		fmt.Sprintf("have it issued again with %s in its %s", value, extension))
 }
 
 func allowsKeyUsage(c *x509.Certificate, usage x509.KeyUsage) bool {
@@ -62,10 +64,4 @@ func allowsExtendedUsage(c *x509.Certificate, usage x509.ExtKeyUsage) bool {
 	}
 	isEnough := func(has x509.ExtKeyUsage) bool { return slices.Contains(enough, has) }
 	return !hasExtension(c, oidExtendedKeyUsage) || slices.ContainsFunc(c.ExtKeyUsage, isEnough)
-}
-
-func allowsNetscapeType(c *x509.Certificate, bit int) bool {
-	var types asn1.BitString
-	decodeExtension(c, oidNetscapeType, &types)
-	return !hasExtension(c, oidNetscapeType) || types.At(bit) == 1
 }

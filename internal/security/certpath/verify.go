@@ -11,28 +11,28 @@ import (
 // maxChain is the default of jdk.tls.maxCertificateChainLength. It also limits the signatures that trace verifies.
 const maxChain = 10
 
+// maxChainBytes limits the work that an unauthenticated peer can cause. Package tls allows 256 KiB.
+const maxChainBytes = 40 << 10
+
 // Verify checks the chain that a peer has sent, which must not be empty, and returns the anchor that makes it trusted.
 // If there are several, it prefers a current one. It does not check the host name.
 //
 // Errors: x509.UnknownAuthorityError if the chain leads to no anchor, x509.CertificateInvalidError for the dates of a
 // certificate, and else *Error. No text has the current time, so that a caller can log each reason once.
 func (a *Anchors) Verify(chain []*x509.Certificate, use Use, now time.Time) (*x509.Certificate, error) {
-	if len(chain) > maxChain {
-		return nil, &Error{
-			Reason: fmt.Sprintf("the chain has %d certificates, and Java allows %d", len(chain), maxChain),
-			Fix:    fixChain,
-		}
+	if err := checkSize(chain); err != nil {
+		return nil, err
 	}
 	if a.has(chain[0]) {
 		return chain[0], nil
 	}
 	paths, err := a.build(chain, use, now)
 	if err != nil {
-		return nil, a.trace(chain).explain(err, now)
+		return nil, a.trace(chain).explain(err, use, now)
 	}
 	var anchor *x509.Certificate
 	for _, p := range paths {
-		refusal := cmp.Or(p.checkLinks(now), p.checkUse(use), a.checkChoice(p, now))
+		refusal := cmp.Or(p.checkLinks(now), p.checkRole(use))
 		switch {
 		case refusal != nil:
 			err = cmp.Or(err, refusal)
@@ -46,6 +46,26 @@ func (a *Anchors) Verify(chain []*x509.Certificate, use Use, now time.Time) (*x5
 		return nil, err
 	}
 	return anchor, nil
+}
+
+func checkSize(chain []*x509.Certificate) error {
+	if len(chain) > maxChain {
+		return &Error{
+			Reason: fmt.Sprintf("the chain has %d certificates, and Java allows %d", len(chain), maxChain),
+			Fix:    fixChain,
+		}
+	}
+	size := 0
+	for _, c := range chain {
+		size += len(c.Raw)
+	}
+	if size > maxChainBytes {
+		return &Error{
+			Reason: fmt.Sprintf("the chain is larger than %d KiB", maxChainBytes>>10),
+			Fix:    "use fewer certificates, or certificates with fewer names",
+		}
+	}
+	return nil
 }
 
 // path leads from a leaf towards an anchor.
@@ -72,7 +92,7 @@ func (a *Anchors) build(chain []*x509.Certificate, use Use, now time.Time) ([]pa
 	}
 	if a != nil {
 		options.Roots = a.bare
-		options.KeyUsages = []x509.ExtKeyUsage{x509.ExtKeyUsageAny} // checkUse checks that of the leaf
+		options.KeyUsages = []x509.ExtKeyUsage{x509.ExtKeyUsageAny} // checkRole checks that of the leaf
 	}
 	for _, c := range chain[1:] {
 		if a != nil { // the constraints of a system's CA apply as in Go, and not to the common name of another CA

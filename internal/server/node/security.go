@@ -46,24 +46,57 @@ func (n *node) watchCertificates(ctx context.Context) {
 		n.Log.Warn(warning.Error(), "of", "status page")
 	}
 	own := n.stores()
-	for of, stores := range own {
-		stores.OnReload(func(err error) {
-			if err != nil {
-				n.Log.Warn("The certificates have changed, but cannot be used. The previous ones stay in use",
-					"of", of, "error", err)
-				return
-			}
-			n.Log.Info("The certificates have changed and were reloaded", "of", of)
-		})
-	}
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
+	changed := n.logReloads(own)
+	watchers.Go(func() { reloadTogether(ctx, own, changed) })
 	watchers.Go(func() { n.watchTrustStores(ctx, own) })
 	for running := true; running; running = wire.Sleep(ctx, 24*time.Hour) {
 		for of, stores := range own {
 			if err := stores.Expiring(n.Now()); err != nil {
 				n.Log.Warn(err.Error(), "of", of)
 			}
+		}
+	}
+}
+
+// logReloads logs the outcome of each reload from now on. The channel signals that a store has found a changed file.
+func (n *node) logReloads(own map[string]*security.Stores) <-chan struct{} {
+	changed := make(chan struct{}, 1)
+	for of, stores := range own {
+		warn := func(message string, err error) {
+			for _, line := range warningLines(n.Config, err) {
+				n.Log.Warn(message, "of", of, "error", line)
+			}
+		}
+		stores.OnFault(func(err error) { warn("Peers may refuse the certificate that is now in use", err) })
+		stores.OnReload(func(err error) {
+			if err != nil {
+				warn("The certificates have changed, but cannot be used. The previous ones stay in use, "+
+					"but a restart will load the refused file", err)
+			} else {
+				n.Log.Info("The certificates have changed and were reloaded", "of", of)
+			}
+			select {
+			case changed <- struct{}{}:
+			default:
+			}
+		})
+	}
+	return changed
+}
+
+// reloadTogether checks all stores when one has changed. They often share a file, and a voter may open no connection
+// until the next election, which is too late for a warning.
+func reloadTogether(ctx context.Context, own map[string]*security.Stores, changed <-chan struct{}) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+		}
+		for _, stores := range own {
+			stores.Reload()
 		}
 	}
 }
@@ -131,9 +164,6 @@ func securityWarnings(c *config.Config, s *settings) []string {
 	for _, l := range s.Listeners {
 		all = append(all, l.Security.Warnings())
 		stores = append(stores, l.Security.Stores())
-		if l.Name == c.ControllerListener() { // the other controllers probably have the same settings
-			all = append(all, l.Security.CheckClient(s.ToControllers))
-		}
 	}
 	lines := warningLines(c, distinct(errors.Join(all...)))
 	for _, each := range stores {

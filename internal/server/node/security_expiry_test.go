@@ -1,7 +1,6 @@
 package node
 
 import (
-	"crypto/x509"
 	"fmt"
 	"strings"
 	"testing"
@@ -13,8 +12,9 @@ import (
 // inlineTLS returns the settings of a controller with mutual TLS.
 func inlineTLS(own, trusted *pki.Certificate) securityCase {
 	escape := strings.NewReplacer("\n", `\n`).Replace
+	key := strings.TrimSuffix(pki.KeyStore(own), pki.PEM(own))
 	return securityCase{protocol: "SSL", lines: mutualTLS +
-		"ssl.keystore.type=PEM\nssl.keystore.key=" + escape(pki.KeyStore(own)) + "\n" +
+		"ssl.keystore.type=PEM\nssl.keystore.key=" + escape(key) + "\n" +
 		"ssl.keystore.certificate.chain=" + escape(pki.PEM(own)) + "\n" +
 		"ssl.truststore.type=PEM\nssl.truststore.certificates=" + escape(pki.PEM(trusted)) + "\n",
 	}
@@ -63,8 +63,7 @@ func TestQuorumOutlivesItsTrustedCertificate(t *testing.T) {
 
 func TestDryRunChecksOwnCertificates(t *testing.T) {
 	ca, old := pki.Root("ca"), pki.Root("old", pki.Expired)
-	onlyServer := func(d *pki.Draft) { d.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} }
-	withoutClientAuth := inlineTLS(ca.Issue("node", onlyServer), ca)
+	withoutClientAuth := inlineTLS(ca.Issue("node", pki.OnlyServer), ca)
 	withoutClientAuth.lines += ofController + "ssl.client.auth=none\n"
 	for _, test := range []struct {
 		securityCase
@@ -73,9 +72,10 @@ func TestDryRunChecksOwnCertificates(t *testing.T) {
 		{inlineTLS(ca.Issue("node"), ca), ""},
 		{inlineTLS(old.Issue("node"), ca), ""}, // the peers may trust other CAs than this node
 		{withoutClientAuth, ""},
+		{inlineTLS(ca.Issue("node", pki.IssuerAlways), pki.Root("ca", pki.WithKey(ca.Key))), "both of its certificates"},
 		{inlineTLS(old.Issue("node"), old), "the trusted certificate CN=old has expired at "},
 		{inlineTLS(ca.Issue("node", pki.Expired), ca), "CN=node is valid from "},
-		{inlineTLS(ca.Issue("node", onlyServer), ca), "its extended key usage lacks clientAuth"},
+		{inlineTLS(ca.Issue("node", pki.OnlyServer), ca), "its extended key usage lacks clientAuth"},
 	} {
 		loaded, _, _ := test.settings(t)
 		got, err := CheckSettings(loaded, func() string { return "localhost" })

@@ -47,6 +47,9 @@ var unlikeKafka = map[string]string{
 	"peer.pem trusts negative+peer.p12":          "User:CN=peer",
 	"peer+negative.p12 trusts peer+negative.p12": "User:CN=negative",
 	"negative+peer.p12 trusts negative+peer.p12": "User:CN=negative",
+	// The listener chooses its key by the host name that the client sends.
+	"foreign-key.p12 trusts ca.pem":          "User:CN=peer",
+	"foreign-key.p12 trusts foreign-key.p12": "User:CN=other",
 	// Kafka checks the value although it has no effect.
 	"PLAINTEXT " + ofController + "ssl.client.auth=Required":      "User:ANONYMOUS",
 	"SASL_PLAINTEXT " + ofController + "ssl.client.auth=Required": "User:node",
@@ -145,7 +148,7 @@ func kafkaVerdicts(t *testing.T) map[string]string {
 	return verdicts
 }
 
-// Where Kafka's controllers connect, ours do, with the same principal. Where they do not, ours do not either.
+// Where Kafka's controllers connect, ours do, with the same principal. unlikeKafka has all differences.
 func TestSecurityAsInKafka(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()

@@ -112,14 +112,19 @@ func (c *securedController) await(what string, ok func() bool) {
 // awaitQuorum waits until new registrations of both controllers are committed.
 func awaitQuorum(pair [2]*securedController) {
 	for _, c := range pair {
-		c.await("the registration", func() bool {
-			v, before := c.views.Load(), c.incarnation
-			if registered := v.Image.Controller(c.Config.NodeID); v.Loaded && registered != nil {
-				c.incarnation = registered.IncarnationID
-			}
-			return c.incarnation != before
-		})
+		c.awaitRegistration()
 	}
+}
+
+// awaitRegistration waits until a new registration of the controller is committed.
+func (c *securedController) awaitRegistration() {
+	c.await("the registration", func() bool {
+		v, before := c.views.Load(), c.incarnation
+		if registered := v.Image.Controller(c.Config.NodeID); v.Loaded && registered != nil {
+			c.incarnation = registered.IncarnationID
+		}
+		return c.incarnation != before
+	})
 }
 
 func restartPair(pair [2]*securedController) {

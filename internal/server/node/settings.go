@@ -112,6 +112,11 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 		HeartbeatInterval:   time.Duration(c.Int("broker.heartbeat.interval.ms")) * time.Millisecond,
 		RegistrationTimeout: time.Duration(c.Int("initial.broker.registration.timeout.ms")) * time.Millisecond,
 	}
+	for _, l := range s.Listeners {
+		if l.Name == c.ControllerListener() { // the other controllers probably have the same settings
+			s.ToControllers.ConnectsTo(l.Security)
+		}
+	}
 	s.StaticVoters = s.Raft.StaticVoters
 	if p := c.RefuseNewCluster(localHostName); p != nil {
 		s.NoBootstrap = p

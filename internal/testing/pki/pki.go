@@ -13,6 +13,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"encoding/pem"
+	"math/big"
 	"net"
 	"slices"
 	"time"
@@ -58,6 +59,28 @@ func AsCA(d *Draft) {
 	d.BasicConstraintsValid = true
 	d.IsCA = true
 	d.MaxPathLen = -1
+}
+
+// OnlyServer limits the extended key usage to serverAuth.
+func OnlyServer(d *Draft) { d.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} }
+
+// OnlyClient limits the extended key usage to clientAuth.
+func OnlyClient(d *Draft) { d.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth} }
+
+// OnlyEncipherment sets a key usage without digitalSignature.
+func OnlyEncipherment(d *Draft) {
+	d.KeyUsage = x509.KeyUsageKeyEncipherment | x509.KeyUsageDataEncipherment
+}
+
+// IssuerAlways names the serial number of the issuer, as OpenSSL's authorityKeyIdentifier=keyid,issuer:always does.
+func IssuerAlways(d *Draft) {
+	name := asn1.RawValue{Class: asn1.ClassContextSpecific, Tag: 4, IsCompound: true, Bytes: d.Issuer.RawIssuer}
+	id := struct {
+		Key    []byte          `asn1:"tag:0"`
+		Issuer []asn1.RawValue `asn1:"tag:1"`
+		Serial *big.Int        `asn1:"tag:2"`
+	}{d.Issuer.SubjectKeyId, []asn1.RawValue{name}, d.Issuer.SerialNumber}
+	Extension(asn1.ObjectIdentifier{2, 5, 29, 35}, false, id)(d)
 }
 
 // Hosts replaces the alternative names by host names and addresses.
