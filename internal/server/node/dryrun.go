@@ -88,23 +88,11 @@ func checkStoredMetadata(stored *storedlog.Copy, dirs *nodedirs.Config) (warning
 		}
 	}
 	if image != nil {
-		errs = append(errs, image.CheckVersion(), image.CheckMigration(),
-			checkReplicas(image, dirs), checkTopicConfigs(image))
+		replicaWarnings, replicaErr := checkReplicas(image, dirs)
+		warnings = append(warnings, replicaWarnings...)
+		errs = append(errs, image.CheckVersion(), image.CheckMigration(), replicaErr, checkTopicConfigs(image))
 	}
 	return warnings, errors.Join(errs...)
-}
-
-// checkReplicas refuses a broker with partitions, which would stop as soon as it has caught up.
-func checkReplicas(image *metadata.Image, node *nodedirs.Config) error {
-	replicas := image.Replicas(node.NodeID)
-	if !node.IsBroker || replicas == 0 {
-		return nil
-	}
-	return &problem.Problem{
-		What: fmt.Sprintf("broker %d has replicas of %d partitions, but a kstorage node cannot store topics",
-			node.NodeID, replicas),
-		Fix: "keep Kafka on this node, or move the partitions to other brokers with kafka-reassign-partitions.sh",
-	}
 }
 
 // checkTopicConfigs reports values that Kafka 3.9 accepted and Kafka 4 refuses. A controller validates the whole

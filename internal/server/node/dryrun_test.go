@@ -25,6 +25,7 @@ func TestCheckReportsAllObstaclesInTheMetadata(t *testing.T) {
 	if err := os.CopyFS(dir, fstest.MapFS{
 		"meta.properties": {Data: []byte("version=1\nnode.id=1\ncluster.id=Wq9rPWnzQ4uv0sRyMKXc1w\n")},
 		"__cluster_metadata-0/00000000000000000000.log": {Data: log},
+		"small-0/00000000000000000000.log":              {},
 	}); err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +34,9 @@ func TestCheckReportsAllObstaclesInTheMetadata(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = Check(c, func() string { return "localhost" })
-	want := []string{"controller.quorum.voters is missing", "ZooKeeper", "replicas of 1 partitions", "segment.bytes"}
+	want := []string{
+		"has a partition", "controller.quorum.voters is missing", "ZooKeeper", "replicas of 1 partition,", "segment.bytes",
+	}
 	got := problem.All(err)
 	if len(got) != len(want) {
 		t.Fatalf("got %v, want %q", err, want)

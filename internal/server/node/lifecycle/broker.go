@@ -15,6 +15,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/controller"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/server/replica"
@@ -52,13 +53,15 @@ type BrokerConfig struct {
 	LogDirs             func() [][16]byte
 	HeartbeatInterval   time.Duration // broker.heartbeat.interval.ms
 	RegistrationTimeout time.Duration // initial.broker.registration.timeout.ms
+	KeepsRunning        bool          // a replica fences the broker, and does not stop the node
+	Config              shell.Target  // names the node's configuration, for commands in advice
 }
 
 // Broker is the lifecycle of a broker as the active controller sees it (KIP-631): registration, then heartbeats, first
 // fenced until it has caught up, then unfenced; at the end it requests a controlled shutdown.
 //
 // The broker stores no topics. From 4.3-IV0 on it reports all its directories as cordoned, and below that level it
-// warns. It stops if it is assigned a replica anyway.
+// warns. If it is assigned a replica anyway, it stops, or with KeepsRunning stays fenced.
 //
 // Clients ask any broker that they know for a coordinator, a producer id and more, which this broker cannot provide. So
 // while another broker stores topics, this one asks to stay fenced, and no Metadata response lists it. It still serves
@@ -70,6 +73,7 @@ type Broker struct {
 	log     *slog.Logger
 
 	failures    failureLog            // of reportDowngrade
+	hadReplicas bool                  // at the last call of checkReplicas
 	running     chan struct{}         // closed when the broker is in RUNNING
 	state       atomic.Int32          // a BrokerState; only Run changes it
 	lastFailure atomic.Pointer[error] // of the last attempt to register; nil before the first and after a success
@@ -118,18 +122,18 @@ func (b *Broker) Run(ctx, work context.Context) error {
 	}
 	fenced, failure, failures := true, "", 0
 	for {
-		state, stayFenced := b.State(), b.views.Load().Image.StoresTopics()
+		state := b.State()
+		stayFenced := b.staysFenced(b.views.Load().Image)
 		b.reportDowngrade(requestCtx)
 		resp, err := b.heartbeat(requestCtx, epoch, state, stayFenced)
 		image := b.views.Load().Image
-		replicas := image.Replicas(b.Registration.BrokerID)
-		switch {
-		case replicas > 0 && state != brokerStopping && (state != brokerStarting || (err == nil && resp.IsCaughtUp)):
-			return &problem.Problem{
-				What: fmt.Sprintf("the cluster has replicas of %d partitions on broker %d, but a kstorage node cannot store topics",
-					replicas, b.Registration.BrokerID),
-				Fix: "run Apache Kafka as this broker, or first move its partitions to other brokers (kafka-reassign-partitions)",
+		hasCaughtUp := state != brokerStarting || (err == nil && resp.IsCaughtUp)
+		if hasCaughtUp && state != brokerStopping {
+			if err := b.checkReplicas(image.Replicas(b.Registration.BrokerID)); err != nil {
+				return err
 			}
+		}
+		switch {
 		case state == brokerStopping && resp != nil && resp.ErrorCode == kerr.StaleBrokerEpoch.Code:
 			return nil // it was unregistered
 		case err != nil:
@@ -153,7 +157,7 @@ func (b *Broker) Run(ctx, work context.Context) error {
 			return nil
 		case state == brokerRunning && resp.IsFenced != fenced:
 			b.log.Info("The controller fenced or unfenced this broker",
-				"fenced", resp.IsFenced, "othersHaveTopics", stayFenced)
+				"fenced", resp.IsFenced, "othersHaveTopics", image.StoresTopics())
 		}
 		if err == nil {
 			fenced, failure, failures = resp.IsFenced, "", 0
@@ -181,12 +185,17 @@ func (b *Broker) Run(ctx, work context.Context) error {
 	}
 }
 
+// staysFenced reports whether clients must not find this broker, or whether it must not become a leader.
+func (b *Broker) staysFenced(image *metadata.Image) bool {
+	return image.StoresTopics() || image.Replicas(b.Registration.BrokerID) > 0
+}
+
 // awaitNextHeartbeat waits for pause. It returns early when ctx ends, or when the view calls for another stayFenced.
 func (b *Broker) awaitNextHeartbeat(ctx context.Context, pause time.Duration, stayFenced bool) {
 	over := time.After(pause)
 	for {
 		v := b.views.Load()
-		if v.Image.StoresTopics() != stayFenced {
+		if b.staysFenced(v.Image) != stayFenced {
 			return
 		}
 		select {

@@ -3,6 +3,8 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,6 +47,45 @@ func TestBrokerWithReplicasStops(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The broker never asks to be unfenced, also if no Kafka broker is registered, because it could become a leader.
+func TestBrokerOfControllerStaysFencedWithReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response {
+			r, isHeartbeat := q.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
+			if !isHeartbeat {
+				return q.ResponseKind()
+			}
+			if !q.(*kmsg.BrokerHeartbeatRequest).WantFence {
+				t.Error("the broker asks to be unfenced")
+			}
+			r.IsCaughtUp = true
+			r.IsFenced = true
+			return r
+		})
+		id := uuid.UUID{0: 1}
+		v.Image = imageOf(t, &record.Topic{TopicID: id})
+		replica := metadata.Partition{Replicas: metadata.BrokersOf(1), Directories: metadata.DirectoriesOf(uuid.Nil)}
+		if err := v.Image.SetPartition(id, replica); err != nil {
+			t.Fatal(err)
+		}
+		var log strings.Builder
+		b, _, done := startBroker(t, v, func(b *Broker) {
+			b.KeepsRunning = true
+			b.log = slog.New(slog.NewTextHandler(&log, nil))
+		})
+		soon(t, b.running, "RUNNING")
+		select {
+		case err := <-done:
+			t.Errorf("the broker has stopped: %v", err)
+		case <-time.After(20 * b.HeartbeatInterval):
+		}
+		synctest.Wait()
+		if strings.Count(log.String(), "unregister --broker-only 1") != 1 {
+			t.Errorf("want one warning:\n%s", &log)
+		}
+	})
 }
 
 // imageOf returns the image of a cluster at the newest level, with these records.
