@@ -154,6 +154,10 @@ func (c routeCase) check(t *testing.T, m machine, n *node, args ...string) {
 		requireYes(t, m.kstorage(t, n, append(args, "--timeout", "2m")...))
 		return
 	}
+	setting := "controller.quorum.voters"
+	if c.isDynamic() {
+		setting = "advertised.listeners"
+	}
 	// A refusal may use its whole timeout. On a busy machine, a short one ends before the command knows the leader.
 	var r result
 	for _, timeout := range []string{"2s", "30s"} {
@@ -161,12 +165,12 @@ func (c routeCase) check(t *testing.T, m machine, n *node, args ...string) {
 		if r.exit != 1 {
 			break
 		}
-		if strings.Contains(r.stdout+r.stderr, c.failsAt) {
+		if strings.Contains(r.stdout+r.stderr, c.failsAt) && strings.Contains(r.stderr, setting) {
 			t.Log(r)
 			return
 		}
 	}
-	t.Errorf("want a refusal that names %s: %s", c.failsAt, r)
+	t.Errorf("want a refusal that names %s and %s: %s", c.failsAt, setting, r)
 }
 
 func requireYes(t *testing.T, r result) {

@@ -30,8 +30,9 @@ func TestReplicaOnKstorageNode(t *testing.T) {
 	stopServers(t, ours)
 	dryRun := runThrough(t, nil, "kstorage start --dry-run --config "+added.config)
 	dryRun.require(t, 0, warning)
-	ours = startAll(t, ofKstorage, added)[0]
+	ours = startKstorage(t, added)
 	ours.wait(t, warning)
+	ours.wait(t, started)
 	produce(t, old, "orders")
 
 	moves := filepath.Join(dir, "moves.json")

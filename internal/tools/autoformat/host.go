@@ -320,7 +320,9 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 	view, err := m.joining.inspect(ctx, r, read)
 	if err != nil {
 		if !remote.Expired(ctx) || m.obstacle == nil { // the last obstacle explains the wait better than a cancellation
-			m.postpone(m.joining.silentLeader(r, err))
+			obstacle := m.joining.silentLeader(r, err)
+			obstacle.Fix = cmp.Or(read.fix, obstacle.Fix)
+			m.postpone(obstacle)
 		}
 		return false, nil
 	}

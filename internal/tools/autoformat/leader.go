@@ -2,6 +2,7 @@ package autoformat
 
 import (
 	"context"
+	"fmt"
 
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/remote"
@@ -12,6 +13,7 @@ type leaderRead struct {
 	leader remote.Member
 	log    metadata.Outline
 	err    error
+	fix    string // of err, if the leader has responded at its other address
 }
 
 // showsDynamicQuorum reports whether the voters are in the log.
@@ -34,6 +36,10 @@ func (n *joiningNode) readAsServer(ctx context.Context, r report) leaderRead {
 	advertised := n.readAt(ctx, r, r.leader)
 	if listed.showsDynamicQuorum() || advertised.showsDynamicQuorum() {
 		return advertised
+	}
+	if advertised.err == nil {
+		listed.fix = fmt.Sprintf("node %d responds at %s, but the server will use its entry in controller.quorum.voters: "+
+			"correct that entry", r.leaderID, r.leader)
 	}
 	return listed
 }

@@ -56,8 +56,8 @@ func (d *discovery) explainAddress(ctx context.Context, leader Node, err error) 
 
 // explainUnreached returns a problem if the leader responds at the bootstrap address, but not at its own.
 func (d *discovery) explainUnreached(ctx context.Context, leader Node, err error) *problem.Problem {
-	isUntriedTunnel := leader.mayBeTunnel() && !leader.member.MayBeNamer && leader.askedAt() != leader.Address
-	if err == nil || !isUntriedTunnel {
+	avoidsTunnel := d.options.Server != nil || d.search.found.Load()
+	if err == nil || !avoidsTunnel || leader.askedAt() == leader.Address {
 		return nil
 	}
 	f := remote.Classify(err)
