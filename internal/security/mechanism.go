@@ -50,10 +50,14 @@ func defaultMechanism(key string, get Lookup) (value, where string) {
 func (c *Client) readServed(key string, get Lookup) error {
 	name, where := defaultMechanism(key, get)
 	if !isServed(name) {
+		fix := fmt.Sprintf("set %s to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", key)
+		if key == "sasl.mechanism.controller.protocol" { // before a migration, Kafka's controllers get the new value
+			fix += "\nif any controller runs Kafka, use PLAIN over TLS: with SCRAM, Kafka's controllers elect no leader"
+		}
 		return &problem.Problem{
 			What:  fmt.Sprintf("%s %s is not supported", key, name),
 			Where: where,
-			Fix:   fmt.Sprintf("set %s to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", key),
+			Fix:   fix,
 		}
 	}
 	return c.readPassword(key, name, get)

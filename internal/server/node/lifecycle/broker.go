@@ -18,6 +18,7 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/security"
 	"kstorage/internal/server/replica"
 )
 
@@ -290,7 +291,8 @@ func registrationFix(failure error) string {
 		return fmt.Sprintf("the cluster uses features that this release does not support (%s describe lists them): "+
 			"run the release of the other nodes", shell.NameOf("kfeatures"))
 	case kerr.ClusterAuthorizationFailed.Code:
-		return "allow this node's principal CLUSTER_ACTION on the cluster, or add it to super.users of all controllers"
+		return "allow this node's principal CLUSTER_ACTION on the cluster, " +
+			"or add it to super.users of all controllers; " + security.AnonymousCaveat
 	}
 	return "check the active controller and the network between it and this node"
 }
