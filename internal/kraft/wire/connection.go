@@ -65,8 +65,8 @@ type connection struct {
 	payload     Payload         // of the current response; nil: none
 	voter       *int32          // see Request
 	turn        *turn           // nil: it neither has a turn nor waits for one
-	flight      flight          // the latest payload
 	inFlight    atomic.Bool     // it counts in Limits.payloadsInFlight
+	flightBytes int             // the size of that payload
 	flightTimer *time.Timer     // ends that; nil unless the last response had a payload
 	socket      syscall.RawConn // of raw, since the first payload; nil if raw is no socket
 	sendingFile atomic.Bool     // the socket may be in a system call that waits for the disk
@@ -116,7 +116,7 @@ func (c *connection) serveOne(r *bufio.Reader) bool {
 		return false
 	}
 	c.requestBuf, c.arrived = frame, time.Now()
-	c.endFlight()
+	c.noteArrival()
 	if !c.session.open {
 		c.completeStep()
 	}

@@ -74,6 +74,7 @@ type Limits struct {
 
 	turns            turns        // at reading and writing payloads
 	payloadsInFlight atomic.Int32 // see beginFlight
+	arrivals         arrivals     // of those payloads
 }
 
 // NewLimits returns limits for max.connections and max.connections.per.ip. 0 means no limit.

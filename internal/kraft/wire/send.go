@@ -94,7 +94,7 @@ func (c *connection) failWrite(err error) error {
 
 // writeWithPayload sends responseBuf, which has the encoded response, with the payload in its place.
 func (c *connection) writeWithPayload(response kmsg.Response, correlationID int32) error {
-	last := c.beginFlight()
+	c.beginFlight()
 	defer c.expireFlightLater()
 	defer c.endTurn()
 	c.prepareSocket()
@@ -103,14 +103,14 @@ func (c *connection) writeWithPayload(response kmsg.Response, correlationID int3
 		return err
 	}
 	if c.voter == nil {
-		c.limitPayload(last)
+		c.payload.Limit(c.server.limits.shareBytes())
 	}
 	size, err := c.payload.Open()
 	if err != nil {
 		return err
 	}
 	defer c.payload.Close()
-	c.flight.sizeBytes = size
+	c.flightBytes = size
 	head, tail := frameAround(c.responseBuf, response, correlationID, size)
 	sent := 0
 	file, position := c.payload.File()

@@ -415,43 +415,30 @@ func TestPayloadsShareBudget(t *testing.T) {
 	})
 }
 
-func TestPayloadFollowsItsLink(t *testing.T) {
-	const KiB = 1 << 10
+func TestBudgetFollowsLink(t *testing.T) {
 	for _, test := range []struct {
-		name       string
-		took       time.Duration // from the client's first request to its second
-		newClients int           // that begin meanwhile
-		wantLimit  int32
+		name, client string
+		timePerMiB   time.Duration
+		wantMiB      int32
 	}{
-		{"a slow link", time.Second, 0, 32 * KiB},
-		{"a link that carries a payload in the target time", 250 * time.Millisecond, 0, 64 * KiB},
-		{"a fast link", 50 * time.Millisecond, 0, 320 * KiB},
-		{"a burst", 0, 0, 512 * KiB},
-		{"a fast link with twice as many clients", 50 * time.Millisecond, 256, 160 * KiB},
+		{"a slow link", "", 10 * time.Millisecond, 8},
+		{"a fast link", "", 4 * time.Millisecond, 16},
+		{"a voter's fast link", voterClient, 4 * time.Millisecond, 8},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p := newPayload(64 * KiB)
-			s := startServer(p.serve)
-			fetch := func(c net.Conn) int32 {
-				c.Write(AppendRequest(nil, testFetch, Self{}, 1))
+			s := startServer(newPayload(1 << 20).serve)
+			c := s.dial()
+			for range 64 {
+				time.Sleep(test.timePerMiB)
+				c.Write(AppendRequest(nil, testFetch, Self{ClientID: test.client}, 1))
 				read(t, c)
-				return p.limit.Load()
 			}
-			for range 255 {
-				fetch(s.dial())
+			if got := s.limits.shareBytes() >> 20; got != test.wantMiB {
+				t.Errorf("%s: the budget is %d MiB, not %d", test.name, got, test.wantMiB)
 			}
-			client := s.dial()
-			fetch(client)
-			for range test.newClients {
-				fetch(s.dial())
-			}
-			time.Sleep(test.took)
-			if limit := fetch(client); limit != test.wantLimit {
-				t.Errorf("%s: the limit is %d, not %d", test.name, limit, test.wantLimit)
-			}
-			share := int32(inFlightBytes / (257 + test.newClients))
-			if limit := fetch(s.dial()); limit != max(share, minShareBytes) {
-				t.Errorf("%s: another client has the limit %d, not its share", test.name, limit)
+			time.Sleep(arrivalWindow)
+			if got := s.limits.shareBytes(); got != inFlightBytes {
+				t.Errorf("%s: the budget is still %d bytes", test.name, got)
 			}
 			s.stop(t)
 		})
