@@ -20,7 +20,7 @@ jobs:
             run: |
               go test -timeout 0 ./internal/testing/sim -run '^TestSim$' -first="$SEED" -duration=1h
               go test -timeout 1h ./internal/kraft/raft -run '^TestRandom$' -seed="$SEED" -seeds=2000
-              go test -timeout 1h ./internal/tools/autoformat/rendezvous -run '^TestSimulation$' \
+              go test -timeout 1h ./internal/tools/rendezvous -run '^TestSimulation$' \
                 -seed="$SEED" -seeds=100000
           - name: guards
             run: go test -timeout 3h ./internal/testing/guards -run '^TestSearch$' -seed="$SEED" -cases=200000

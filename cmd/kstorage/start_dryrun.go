@@ -9,8 +9,8 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/server/node"
 	"kstorage/internal/tools/autoformat"
-	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/quorumauth"
+	"kstorage/internal/tools/remote"
 )
 
 // dryRunResult is the JSON document of start --dry-run. Obstacles are errors.
@@ -53,7 +53,7 @@ func (s *session) dryRun(ctx context.Context, o *startOptions, in config.Input) 
 
 // checkNames resolves the hosts that the start needs.
 func (s *session) checkNames(ctx context.Context, o *startOptions, conf *config.Config) error {
-	warnings, err := node.CheckNames(ctx, conf, client.ControllerAddresses(conf))
+	warnings, err := node.CheckNames(ctx, conf, remote.ControllerAddresses(conf))
 	s.WarnAll(warnings)
 	if unresolved := node.Resolve(ctx, o.metricsListen.Value); unresolved != nil {
 		return errors.Join(err, o.addressError(unresolved))

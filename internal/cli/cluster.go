@@ -14,6 +14,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/remote"
 )
 
 // Names of the two options that have the addresses of a cluster. They exclude each other.
@@ -160,7 +161,7 @@ func (s *Session) ClusterAtAddresses(o *ClusterOptions, version string) (*client
 // --bootstrap-controller replaces the addresses, and --command-config the settings for TLS and SASL.
 func (s *Session) ClusterOfNode(o *ClusterOptions, version string, conf *config.Config) (*client.Cluster, error) {
 	options := client.Options{
-		Bootstrap:   client.ControllerAddresses(conf),
+		Bootstrap:   remote.ControllerAddresses(conf),
 		Controllers: true,
 		Settings:    client.DefaultSettings(),
 	}
@@ -180,8 +181,8 @@ func (s *Session) ClusterOfNode(o *ClusterOptions, version string, conf *config.
 	}
 	s.connection = slices.Concat(conf.Arguments, arguments(addresses, o.CommandConfig))
 	if !o.CommandConfig.IsSet() {
-		options.Settings.Security, securityErr = client.NodeSecurity(conf)
-		s.WarnAll(client.CertificateWarnings(conf, options.Settings.Security))
+		options.Settings.Security, securityErr = remote.NodeSecurity(conf)
+		s.WarnAll(remote.CertificateWarnings(conf, options.Settings.Security))
 	}
 	if err := errors.Join(addressErr, securityErr, s.complete(o, version, &options)); err != nil {
 		return nil, err

@@ -150,7 +150,7 @@ func TestMustBePlain(t *testing.T) {
 	for path, want := range map[string]bool{
 		"cmd/kstorage/main.go":                         true,
 		"internal/tools/health/stop_test.go":           true,
-		"internal/tools/autoformat/rendezvous/doc.go":  true,
+		"internal/tools/rendezvous/doc.go":             true,
 		"internal/tools/client/testdata/client.config": false,
 		"internal/kraft/raft/core.go":                  true,
 		"format/format.go":                             true,

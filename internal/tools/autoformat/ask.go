@@ -16,9 +16,8 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/kraft/wire"
-	"kstorage/internal/tools/autoformat/rendezvous"
-	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/remote"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // requestTimeout bounds a request with its connection.
@@ -33,8 +32,8 @@ func newConnector(o remote.Options) connector {
 }
 
 func (n *node) connector() (connector, error) {
-	settings, err := client.NodeSecurity(n.Config)
-	for _, warning := range client.CertificateWarnings(n.Config, settings) {
+	settings, err := remote.NodeSecurity(n.Config)
+	for _, warning := range remote.CertificateWarnings(n.Config, settings) {
 		isKnown := n.Kstorage || slices.Contains(n.warnings, warning) // a kstorage server logs it itself
 		if !isKnown {
 			n.warn("%s", warning)

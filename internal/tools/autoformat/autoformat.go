@@ -18,8 +18,8 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/storage/storedlog"
-	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/installed"
+	"kstorage/internal/tools/rendezvous"
 	"kstorage/metaprops"
 )
 

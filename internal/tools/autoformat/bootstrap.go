@@ -11,7 +11,7 @@ import (
 	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/base/kafkaid"
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // bootstrappingNode plans the files of a new cluster, for the release on which the initial voters agree. The choices

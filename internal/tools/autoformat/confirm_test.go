@@ -8,8 +8,8 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/testing/nodetest"
-	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/remote"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // controllerOf starts a controller without a leader. If its cluster id is "", it has not learned one, and accepts any.

@@ -5,7 +5,7 @@ import (
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/storage/logdir"
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // formattedNode checks a node whose metadata directory is formatted. It uses the network only if the files leave a

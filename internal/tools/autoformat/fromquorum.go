@@ -13,7 +13,6 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
-	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/remote"
 	"kstorage/metaprops"
 )
@@ -35,10 +34,10 @@ type Quorum struct {
 	Root     fs.FS                  // as in Options
 }
 
-func (q Quorum) addresses() []string { return client.ControllerAddresses(q.Config) }
+func (q Quorum) addresses() []string { return remote.ControllerAddresses(q.Config) }
 
 func (q Quorum) connector() (_ connector, warnings []string, err error) {
-	settings, err := client.NodeSecurity(q.Config)
+	settings, err := remote.NodeSecurity(q.Config)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -52,7 +51,7 @@ func (q Quorum) connector() (_ connector, warnings []string, err error) {
 		Secure: remote.SecuredBy(settings),
 		OnWait: q.OnSlow,
 	}
-	return newConnector(o), client.CertificateWarnings(q.Config, settings), nil
+	return newConnector(o), remote.CertificateWarnings(q.Config, settings), nil
 }
 
 // Complete adds the id and the level of the cluster to o. A node with an id keeps what it has.

@@ -12,8 +12,8 @@ import (
 	"kstorage/format"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/problem"
-	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/remote"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // The pause between two requests to an address doubles from minPause to maxPause. A new status ends it.

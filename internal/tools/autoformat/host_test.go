@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"kstorage/internal/kraft/raft"
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 )
 
 func TestJoinFollowsTheNewestLeader(t *testing.T) {

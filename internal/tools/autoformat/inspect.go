@@ -19,7 +19,6 @@ import (
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/backup"
-	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
@@ -219,7 +218,7 @@ func (n *joiningNode) silentLeader(r report, err error) *problem.Problem {
 	p := explain(r.leader, err)
 	p.What = "a response of the leader"
 	hasOwnReason := isDenied(err) || remote.IsOtherCluster(err)
-	if local := client.LocalhostLeader(r.leaderID, r.leader, r.address); local != nil && !hasOwnReason {
+	if local := remote.LocalhostLeader(r.leaderID, r.leader, r.address); local != nil && !hasOwnReason {
 		p.Where = local.Where
 		p.Fix = local.Fix
 	}

@@ -10,8 +10,8 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/scram"
 	"kstorage/internal/security"
-	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/listener"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // listenTime is how long a node listens before it proposes a cluster. Brokers call the address of a missing controller

@@ -9,8 +9,8 @@ import (
 
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/testing/memnet"
-	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/remote"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // pipeListener is an address in memory.

@@ -13,7 +13,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 	"kstorage/metaprops"
 )
 

@@ -9,9 +9,8 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
-	"kstorage/internal/tools/autoformat/rendezvous"
-	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/remote"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // Prober asks other controllers with the TLS and SASL settings of a node. All its requests share one ticket or token.
@@ -23,7 +22,7 @@ type Prober struct {
 
 // NewProber reads the settings of a node, and does not connect yet.
 func NewProber(conf *config.Config) Prober {
-	protection, err := client.NodeSecurity(conf)
+	protection, err := remote.NodeSecurity(conf)
 	return Prober{self: wire.Self{ClientID: fmt.Sprint("recover-", conf.NodeID)}, protection: protection, err: err}
 }
 

@@ -9,7 +9,7 @@ import (
 	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/base/problem"
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // The release of a new cluster. Its files and levels must suit the oldest server among the initial voters. So each

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"kstorage/features"
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 )
 
 func TestAgreeOn(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/evidence"
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // levelCheckTimeout bounds the look at a cluster that has probably never started.

@@ -10,7 +10,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/storage/logdir"
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 	"kstorage/metaprops"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"kstorage/internal/base/problem"
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // reportInterval is the time before the first report of a wait, and between two reports.

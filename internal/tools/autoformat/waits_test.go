@@ -3,7 +3,7 @@ package autoformat
 import (
 	"testing"
 
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 )
 
 func TestSaysTheStateOfAPeer(t *testing.T) {

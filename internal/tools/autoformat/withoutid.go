@@ -10,7 +10,7 @@ import (
 	"kstorage/format"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 	"kstorage/metaprops"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/kraft/raft"
-	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // lateContactTime is how long a controller may take to respond if the wait for a leader has used up the timeout.

@@ -11,9 +11,9 @@ import (
 
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/raft"
-	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // This file finds the active controller.

@@ -7,30 +7,8 @@ import (
 	"strings"
 
 	"kstorage/internal/base/problem"
-	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
-
-// addressError says that this machine does not reach a leader at its address.
-type addressError struct{ text string }
-
-func (e *addressError) Error() string { return e.text }
-
-// LocalhostLeader explains why a leader cannot be reached, if it advertises localhost and the controller that names it
-// was asked at another address. Otherwise it returns nil. The addresses are host:port. The caller sets What.
-func LocalhostLeader(leaderID int32, advertised, askedAt string) *problem.Problem {
-	if !health.IsLocalhost(advertised) || health.IsLocalhost(askedAt) {
-		return nil
-	}
-	cause := &addressError{fmt.Sprintf("node %d leads, but advertises %s, where this machine does not reach it",
-		leaderID, advertised)}
-	return &problem.Problem{
-		Where: cause.text,
-		Fix: fmt.Sprintf("in advertised.listeners of node %d, give the controller listener a host that other machines "+
-			"reach, and restart the node", leaderID),
-		Err: cause,
-	}
-}
 
 // explainAddress returns a problem if the leader's address is the reason for err, which is the result of locating the
 // leader. Without an error, localhost may still be a follower of the same cluster.
@@ -38,7 +16,7 @@ func (d *discovery) explainAddress(ctx context.Context, leader Node, err error) 
 	if remote.IsOtherCluster(err) {
 		return nil
 	}
-	localhost := LocalhostLeader(leader.ID, leader.route(), leader.askedAt())
+	localhost := remote.LocalhostLeader(leader.ID, leader.route(), leader.askedAt())
 	if localhost == nil {
 		return d.explainUnreached(ctx, leader, err)
 	}
@@ -68,21 +46,21 @@ func (d *discovery) explainUnreached(ctx context.Context, leader Node, err error
 	if err != nil || q.LeaderID != leader.ID {
 		return nil
 	}
-	cause := &addressError{fmt.Sprintf("node %d leads, but this machine does not reach it at %s",
+	cause := &remote.AddressError{Text: fmt.Sprintf("node %d leads, but this machine does not reach it at %s",
 		leader.ID, f.At(leader.Address))}
 	setting := "controller.quorum.voters"
 	if q.Dynamic() {
 		setting = fmt.Sprintf("advertised.listeners of node %d", leader.ID)
 	}
 	fix := "a server on this machine needs that address: make it reachable, or correct " + setting
-	return &problem.Problem{Where: cause.text, Fix: strings.TrimSpace(f.Fix.Node + "\n" + fix), Err: cause}
+	return &problem.Problem{Where: cause.Text, Fix: strings.TrimSpace(f.Fix.Node + "\n" + fix), Err: cause}
 }
 
 // misdirected returns why this machine does not reach a leader that the cluster names, if the leader's address is the
 // reason for err. The cluster may then be healthy.
 func misdirected(err error) (why string, is bool) {
-	if address, ok := errors.AsType[*addressError](err); ok {
-		return address.text, true
+	if address, ok := errors.AsType[*remote.AddressError](err); ok {
+		return address.Text, true
 	}
 	if remote.IsOtherCluster(err) {
 		return "another cluster responds at the leader's advertised address", true

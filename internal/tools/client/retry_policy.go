@@ -83,7 +83,7 @@ func (p retryPolicy) limitOfOne(err error) retryLimit {
 		return duringStartup
 	case errors.As(err, new(pendingError)),
 		errors.As(err, new(remote.StallError)),
-		errors.As(err, new(*addressError)), // the next leader may advertise another address
+		errors.As(err, new(*remote.AddressError)), // the next leader may advertise another address
 		errors.Is(err, health.ErrTooEarly):
 		return untilTimeout
 	case !isRequest, isPreMigration(err):

@@ -9,8 +9,8 @@ import (
 
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/kraft/wire"
-	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/remote"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // connectTimeout allows for a lost packet, which TCP resends after 1 s.

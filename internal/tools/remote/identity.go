@@ -13,7 +13,7 @@ import (
 
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
-	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // peer is what the node at the other end of a client's connection has shown of itself. The next connection may lead to

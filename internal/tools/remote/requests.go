@@ -9,8 +9,8 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/kraft/wire"
-	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // noReplica is the sender of all fetches of the tools. The leader does not list it among its observers.

@@ -290,7 +290,7 @@ func (w *world) mayHang() bool {
 func TestSimulation(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		if err := simulate(seed, ""); err != nil {
-			t.Fatalf("replay: go test ./internal/tools/autoformat/rendezvous -run TestSimulation -seeds=1 -seed=%d\n%v",
+			t.Fatalf("replay: go test ./internal/tools/rendezvous -run TestSimulation -seeds=1 -seed=%d\n%v",
 				seed, err)
 		}
 	}
