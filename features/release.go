@@ -210,5 +210,8 @@ type NewerThanReleaseError struct {
 }
 
 func (e *NewerThanReleaseError) Error() string {
+	if e.Level.Name == MetadataVersionName && MetadataVersion(e.Level.Level).SupportsClusterID() {
+		return fmt.Sprintf("%v is a level of kstorage, which no known release of Kafka supports", e.Level)
+	}
 	return fmt.Sprintf("%v is too new for servers of Kafka %v; they support up to %v", e.Level, e.Server, e.Newest)
 }
