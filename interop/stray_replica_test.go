@@ -33,7 +33,6 @@ func TestReplicaOnKstorageNode(t *testing.T) {
 	ours = startKstorage(t, added)
 	ours.wait(t, warning)
 	ours.wait(t, started)
-	produce(t, old, "orders")
 
 	moves := filepath.Join(dir, "moves.json")
 	writeFile(t, moves, `{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1]}]}`)

@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/security"
 	"kstorage/internal/tools/backup"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
@@ -32,7 +33,8 @@ func (l Log) Backup(ctx context.Context, progress remote.Progress) (*backup.Back
 	case err == nil:
 		return reader.Backup(), nil
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		setFix(err, "give the user of this client the ALTER and CLUSTER_ACTION permissions on the cluster")
+		setFix(err, "give the user of this client the ALTER and CLUSTER_ACTION permissions on the cluster\n"+
+			security.AnonymousCaveat)
 	case errors.Is(err, kerr.MismatchedEndpointType):
 		setFix(err, "pass the address of a controller")
 	case errors.Is(err, kerr.UnsupportedVersion):

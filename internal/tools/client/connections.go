@@ -16,14 +16,13 @@ type connections struct {
 	options *Options
 	dialer  *wire.Dialer // behind options.Dial; nil: the caller has passed its own
 
-	mu      sync.Mutex                // guards the maps
+	mu      sync.Mutex                // guards clients
 	clients map[string]*remote.Client // by address
-	counts  map[string]int            // how many connections the clients have begun, by address
 }
 
 // newConnections sets o.Dial if it is nil.
 func newConnections(o *Options) *connections {
-	c := &connections{options: o, clients: map[string]*remote.Client{}, counts: map[string]int{}}
+	c := &connections{options: o, clients: map[string]*remote.Client{}}
 	if o.Dial == nil {
 		c.dialer = new(wire.Dialer)
 		o.Dial = c.dialer.Dial
@@ -43,7 +42,6 @@ func (c *connections) to(address string) *remote.Client {
 	defer c.mu.Unlock()
 	if c.clients[address] == nil {
 		o := c.remoteOptions()
-		o.Dial = c.dialCounted
 		o.RequestTimeout = max(c.options.Settings.RequestTimeout, 1) // Kafka accepts 0, and times out at once
 		o.OnWait = c.options.OnWait
 		c.clients[address] = remote.NewClient(address, o)
@@ -75,26 +73,12 @@ func (c *connections) remoteOptions() remote.Options {
 	}
 }
 
-// count is the same before and after a series of requests only if one server has responded to all of them.
-func (c *connections) count(address string) int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.counts[address]
-}
-
 // disconnect closes the connection to an address. The next one goes to the next IP address of its name.
 func (c *connections) disconnect(address string) {
 	c.to(address).Close()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.clients, address)
-}
-
-func (c *connections) dialCounted(ctx context.Context, address string) (net.Conn, error) {
-	c.mu.Lock()
-	c.counts[address]++
-	c.mu.Unlock()
-	return c.dial(ctx, address)
 }
 
 // dial makes a connection without TLS and SASL.

@@ -12,8 +12,9 @@
 // broker that responded, which forwards it to the active controller. An address that the cluster names may lead to
 // another cluster, so the client sees the cluster id there first: see remote.Member.
 //
-// An attempt only says what has happened. retry_policy.go alone decides whether another attempt follows, and retry.go
-// has the loop. If a change of the voters ends with an error, the voter set decides whether the change was made.
+// An attempt only says what has happened. retry_policy.go decides whether another attempt follows, and retry.go has
+// that loop. Within an attempt, a few short loops poll one node, such as Quorum.watch. If a change of the voters ends
+// with an error, the voter set decides whether the change was made.
 //
 // Settings come from the properties file of a Java client. Package security reads those for TLS and SASL. Other Java
 // classes and config providers than Kafka's own are not supported: a file that needs one to secure a connection is
@@ -21,4 +22,22 @@
 //
 // Errors are *problem.Problem, joined with errors.Join if there are several. An error that a server sent wraps the
 // *kerr.Error of its code. No error contains a secret.
+//
+// # Files
+//
+//	cluster, settings, properties, address      the options of a Cluster
+//	connections, discovery, members, node       reach a node; leader* find the active controller
+//	request, change, retry*                     send a request, and repeat an attempt
+//	exception, refusals, slowread, zookeeper    explain a failure
+//	survey*, census, question                   gather a view, and have package health judge it
+//	features*, levelchange, upgrade*, downgrade describe and change the levels
+//	quorum*, voter*, controller, unregister*    describe and change the voters and the registrations
+//	elections*, backup                          serve the commands elect and backup
+//
+// # The four waits for voters
+//
+//	surveyor.awaitRegistrations  before a plan, while a node runs a newer release than it has registered
+//	PlanLatest                   makes new plans while only restarting voters block upgrade --latest
+//	voterWait                    repeats an update that the leader refuses until it has heard from each voter
+//	levelWait                    after an update, until each voter is listed (listingCheck) and reports the levels
 package client

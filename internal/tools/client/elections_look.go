@@ -125,7 +125,7 @@ func (e *Elections) lookThroughBroker(ctx context.Context, keys []election.Key) 
 	if !found {
 		return nil, pendingf("%v is behind in the metadata log", asked)
 	}
-	connection := e.cluster.connections.count(broker.route())
+	connection := e.cluster.connections.of(broker).Connection()
 	wanted := map[election.Key]bool{}
 	topics := map[string]bool{}
 	for _, key := range keys {
@@ -140,7 +140,7 @@ func (e *Elections) lookThroughBroker(ctx context.Context, keys []election.Key) 
 	if err := s.addBrokers(ctx, broker); err != nil {
 		return nil, err
 	}
-	if e.cluster.connections.count(broker.route()) != connection {
+	if e.cluster.connections.of(broker).Connection() != connection {
 		return nil, pendingf("the connection to %v broke while it described the partitions", broker)
 	}
 	e.target = broker

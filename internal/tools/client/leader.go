@@ -41,7 +41,7 @@ func (d *discovery) responsible(ctx context.Context) (Node, error) {
 	}
 	server := d.options.Server
 	if server != nil || !isListed {
-		leader.member.MayBeNamer = false
+		leader.member.MayBeAtTunnel = false
 	}
 	if server != nil && server.Config != nil {
 		entry, isVoter := server.Config.VoterAddress(leader.ID)

@@ -76,7 +76,7 @@ func (n Node) members() []Node {
 	mayBeTunnel := n.mayBeTunnel()
 	listsControllers := remote.EndpointType(n.cluster.EndpointType) == remote.Controller
 	for _, m := range out {
-		m.member.MayBeNamer = mayBeTunnel
+		m.member.MayBeAtTunnel = mayBeTunnel
 		m.member.Leads = listsControllers && m.ID == n.cluster.ControllerID
 	}
 	return out

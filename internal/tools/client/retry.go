@@ -31,7 +31,7 @@ func (c *Cluster) policy(t task) retryPolicy {
 	}
 }
 
-// retry is the client's only retry loop. It calls attempt, with Kafka's backoff, for as long as the policy says.
+// retry calls attempt, with Kafka's backoff, for as long as the policy says.
 //
 // The policy would judge the returned error again. So an attempt that calls retry must not return its error unchanged.
 func (c *Cluster) retry(ctx context.Context, t task, attempt func(context.Context) error) error {

@@ -229,9 +229,6 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 	return nil
 }
 
-// registrationTime is how long a survey waits for a node to renew its registration.
-const registrationTime = 10 * time.Second
-
 // awaitRegistrations asks for another attempt while nodes run a newer release than they have registered. A node that
 // was just upgraded fetches a moment before it registers. Until then it would hold back the upgrade.
 func (s *surveyor) awaitRegistrations(outdated []int32) error {
@@ -242,7 +239,7 @@ func (s *surveyor) awaitRegistrations(outdated []int32) error {
 	if len(outdated) == 1 {
 		err = fmt.Errorf("node %d runs a newer release than it has registered", outdated[0])
 	}
-	if time.Since(s.start) < min(registrationTime, s.cluster.Remaining()/2) {
+	if time.Since(s.start) < min(voterReportTime, s.cluster.Remaining()/2) {
 		return pendingError{err}
 	}
 	s.unseen("%v", err)

@@ -33,7 +33,7 @@ func (s *surveyor) throughBroker(ctx context.Context, asked Node) error {
 			"that has caught up: check the log of that broker, or pass --bootstrap-controller")
 		return nil
 	}
-	connection := s.cluster.connections.count(broker.route())
+	connection := s.cluster.connections.of(broker).Connection()
 	if err := s.addBrokers(ctx, broker); err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (s *surveyor) throughBroker(ctx context.Context, asked Node) error {
 		}
 		s.view.Offline = offline
 	}
-	if s.cluster.connections.count(broker.route()) != connection {
+	if s.cluster.connections.of(broker).Connection() != connection {
 		return pendingf("the connection to %v broke while it described the cluster", broker)
 	}
 	switch {

@@ -181,7 +181,7 @@ func TestSurveyWaitsForRegistration(t *testing.T) {
 			})}, "c1:1")
 			took := time.Since(start)
 			newest, _ := v.Node(1).Newest.Get()
-			if newest != want || (v.Unseen != nil) != (want == old) || took > min(delay, registrationTime)*3/2 {
+			if newest != want || (v.Unseen != nil) != (want == old) || took > min(delay, voterReportTime)*3/2 {
 				t.Errorf("it registers after %v: %v after %v, unseen %q", delay, newest, took, v.Unseen)
 			}
 		})

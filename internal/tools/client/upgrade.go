@@ -64,7 +64,7 @@ type Raise struct {
 // PlanLatest.
 func (r Raise) Run(ctx context.Context, c *Cluster, v *health.View) Outcome {
 	send := func() Outcome { return r.send(ctx, c.Features(), v) }
-	wait := voterWait{cluster: c, levels: r.Levels, kind: Upgrade, send: send, release: r.newRelease(v)}
+	wait := voterWait{cluster: c, levels: r.Levels, kind: Upgrade, send: send, mayHaveOldNodes: r.newRelease(v) != 0}
 	return wait.run(ctx)
 }
 

@@ -34,12 +34,12 @@ type voterWait struct {
 	kind    UpgradeType
 	send    func() Outcome // sends the update that the user has asked for
 
-	// release is the metadata.version of the release that the nodes need for the levels. It is 0 if no older release
-	// can run in this cluster, and once a view has shown no node with an older one.
-	release   features.MetadataVersion
-	outcome   Outcome       // so far
-	oldVoters error         // of the last view
-	watch     *health.Watch // nil until the leader has described the quorum
+	// mayHaveOldNodes is false if no release that lacks the levels can run in this cluster, and once a view has shown
+	// no node with such a release.
+	mayHaveOldNodes bool
+	outcome         Outcome       // so far
+	oldVoters       error         // of the last view
+	watch           *health.Watch // nil until the leader has described the quorum
 }
 
 // usesFullTimeout reports whether the user has asked for a wait, which then also covers a voter that is down.
@@ -69,7 +69,11 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 			w.outcome = w.send()
 		}
 		i := slices.IndexFunc(w.outcome.Refused, w.awaits)
-		if i < 0 || !w.mayPass(limitedCtx, limited) {
+		if i < 0 {
+			return nil
+		}
+		keepsWaiting := w.findObstacle(limitedCtx, limited)
+		if !keepsWaiting {
 			return nil
 		}
 		refusal := w.outcome.Refused[i]
@@ -84,7 +88,7 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 // awaits reports whether a refusal may end when the leader has heard from each voter. A voter that restarts with a new
 // release has its old registration until then.
 func (w *voterWait) awaits(refusal error) bool {
-	mayBeOutdated := w.usesFullTimeout() && w.release != 0 && lacksLevel(refusal)
+	mayBeOutdated := w.usesFullTimeout() && w.mayHaveOldNodes && lacksLevel(refusal)
 	return mayBeOutdated || awaitsVoter(refusal)
 }
 
@@ -107,10 +111,11 @@ func (w *voterWait) renewRefusals(refused []error) {
 	}
 }
 
-// mayPass reports whether the wait goes on. It names the voters at fault in the outcome, because Kafka has one text for
-// new, old and stopped voters. What the client cannot see does not end the wait.
-func (w *voterWait) mayPass(ctx context.Context, c *Cluster) bool {
-	if w.isBlockedForGood(ctx, c) {
+// findObstacle asks which voters are at fault, and names them in the outcome, because Kafka has one text for new, old
+// and stopped voters. What the client cannot see does not end the wait.
+func (w *voterWait) findObstacle(ctx context.Context, c *Cluster) (keepsWaiting bool) {
+	blockedForGood := w.surveyReleases(ctx, c)
+	if blockedForGood {
 		w.outcome.Obstacle = w.oldVoters
 		return false
 	}
@@ -130,9 +135,10 @@ func (w *voterWait) mayPass(ctx context.Context, c *Cluster) bool {
 	return true
 }
 
-// isBlockedForGood reports whether a view shows a node whose release blocks the levels, however long the wait is.
-func (w *voterWait) isBlockedForGood(ctx context.Context, c *Cluster) bool {
-	if w.release == 0 || slices.ContainsFunc(w.outcome.Refused, awaitsRegistration) {
+// surveyReleases updates oldVoters and mayHaveOldNodes from a new view. That may show a node whose release blocks the
+// levels, however long the wait is.
+func (w *voterWait) surveyReleases(ctx context.Context, c *Cluster) (blockedForGood bool) {
+	if !w.mayHaveOldNodes || slices.ContainsFunc(w.outcome.Refused, awaitsRegistration) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Remaining()/2)
@@ -142,7 +148,7 @@ func (w *voterWait) isBlockedForGood(ctx context.Context, c *Cluster) bool {
 		return false
 	}
 	if err != nil { // such as a missing permission
-		w.release = 0
+		w.mayHaveOldNodes = false
 		return false
 	}
 	levels := w.effectiveLevels(v)
@@ -154,7 +160,7 @@ func (w *voterWait) isBlockedForGood(ctx context.Context, c *Cluster) bool {
 	w.oldVoters = problem.Join(v.OldVoters(levels))
 	holdup := v.Holdup(levels)
 	if !holdup.Lasts && holdup.Voters == nil && !remote.Expired(ctx) {
-		w.release = 0
+		w.mayHaveOldNodes = false
 	}
 	return holdup.Lasts
 }

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -45,7 +46,7 @@ type Client struct {
 	address string
 	options Options
 	wire    *wire.Client
-	peer    *peer
+	latest  *atomic.Pointer[Connection]
 	member  *Member // see As; nil: any node at the address will do
 
 	reportQuota *sync.Once
@@ -53,9 +54,9 @@ type Client struct {
 
 // NewClient returns a client of the node at host:port. Its first request connects.
 func NewClient(address string, o Options) *Client {
-	c := &Client{address: address, options: o, peer: new(peer), reportQuota: new(sync.Once)}
+	c := &Client{address: address, options: o, latest: new(atomic.Pointer[Connection]), reportQuota: new(sync.Once)}
 	c.wire = wire.NewClient(address, o.Self, func(ctx context.Context, address string) (net.Conn, error) {
-		c.peer.beginConnection()
+		c.latest.Store(&Connection{isNode: map[int32]bool{}})
 		return o.connect(ctx, address)
 	})
 	return c
@@ -86,6 +87,10 @@ func (o Options) dial(ctx context.Context, address string) (net.Conn, error) {
 	return conn, nil
 }
 
+// Connection returns the latest connection, or nil before the first. It is the same before and after a series of
+// requests only if one server has responded to all of them.
+func (c *Client) Connection() *Connection { return c.latest.Load() }
+
 // Close interrupts the current request, and closes the connection.
 func (c *Client) Close() { c.wire.Close() }
 
@@ -101,7 +106,7 @@ func (c *Client) Do(ctx context.Context, q kmsg.Request) (kmsg.Response, error) 
 func (c *Client) call(
 	ctx context.Context, key, newest int16, build func(version int16) (kmsg.Request, error),
 ) (kmsg.Response, error) {
-	var checked connectionNumber
+	var checked *Connection
 	if c.member != nil {
 		var err error
 		checked, err = c.checkMember(ctx)
@@ -112,7 +117,7 @@ func (c *Client) call(
 	ctx, done := c.limit(ctx)
 	defer done()
 	return c.wire.Call(ctx, key, newest, func(version int16) (kmsg.Request, error) {
-		if now, _ := c.peer.current(); c.member != nil && now != checked {
+		if c.member != nil && c.Connection() != checked {
 			return nil, errReconnected
 		}
 		return build(version)

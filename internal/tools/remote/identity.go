@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,44 +16,31 @@ import (
 	"kstorage/internal/tools/rendezvous"
 )
 
-// peer is what the node at the other end of a client's connection has shown of itself. The next connection may lead to
-// another node, so each one begins with nothing.
-type peer struct {
-	mu         sync.Mutex
-	connection connectionNumber
-	shown      identity
+// Connection holds what the node at the other end of one connection has shown of itself. Each dial makes a new one,
+// because it may lead to another node.
+type Connection struct {
+	clusterID atomic.Pointer[string] // needs no further check; nil: none
+
+	mu     sync.Mutex
+	isNode map[int32]bool // by the node ids that were checked
 }
 
-// connectionNumber counts the connections of a client.
-type connectionNumber int
-
-// identity is what needs no further check on a connection.
-type identity struct {
-	clusterID string  // "": none
-	nodeID    *int32  // nil: none
-	notNodes  []int32 // the nodes whose settings it has refused to describe
+func (c *Connection) hasShownCluster(id string) bool {
+	shown := c.clusterID.Load()
+	return shown != nil && *shown == id
 }
 
-func (p *peer) beginConnection() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.connection++
-	p.shown = identity{}
+func (c *Connection) noteNode(id int32, is bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.isNode[id] = is
 }
 
-func (p *peer) current() (connectionNumber, identity) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.connection, p.shown
-}
-
-// note records what was seen since a connection was the current one, unless another has replaced it.
-func (p *peer) note(since connectionNumber, change func(*identity)) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.connection == since {
-		change(&p.shown)
-	}
+func (c *Connection) leadsTo(id int32) (leads, isChecked bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	leads, isChecked = c.isNode[id]
+	return leads, isChecked
 }
 
 var (
@@ -73,41 +60,39 @@ func (c *Client) As(m Member) *Client {
 
 // checkMember connects if necessary, and returns the connection that it has checked. An error is marked as unsent,
 // because the caller's request has not left yet.
-func (c *Client) checkMember(ctx context.Context) (connectionNumber, error) {
+func (c *Client) checkMember(ctx context.Context) (*Connection, error) {
 	m := *c.member
 	plain := *c
 	plain.member = nil
 	endpointType, err := plain.EndpointType(ctx)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	connection, shown := c.peer.current()
-	if m.ClusterID != "" && shown.clusterID != m.ClusterID {
+	connection := c.Connection()
+	if m.ClusterID != "" && !connection.hasShownCluster(m.ClusterID) {
 		err = plain.checkCluster(ctx, m, endpointType)
 	}
-	showedNodeID := shown.nodeID != nil && *shown.nodeID == m.ID
-	if err == nil && m.IsNamer && !showedNodeID {
+	if err == nil && m.IsAtTunnel {
 		err = plain.checkNode(ctx, m, endpointType)
 	}
 	if err != nil {
 		unsent := *Classify(err)
 		unsent.Unsent = true
-		return 0, &unsent
+		return nil, &unsent
 	}
 	return connection, nil
 }
 
 // checkCluster returns an error if the node shows that it belongs to another cluster than m.
 func (c *Client) checkCluster(ctx context.Context, m Member, t EndpointType) error {
-	connection, _ := c.peer.current()
-	pass := func() { c.peer.note(connection, func(shown *identity) { shown.clusterID = m.ClusterID }) }
+	connection := c.Connection()
 	if m.MayFetch && t == Controller { // Kafka logs each DescribeCluster that it refuses as an error
 		code, err := c.probeClusterID(ctx, m.ClusterID)
 		if err != nil {
 			return err
 		}
 		if code != raft.InconsistentClusterID {
-			pass()
+			connection.clusterID.Store(&m.ClusterID)
 			return nil
 		}
 	}
@@ -131,10 +116,10 @@ func (c *Client) checkCluster(ctx context.Context, m Member, t EndpointType) err
 		return err
 	case code == raft.InconsistentClusterID:
 		return otherCluster(m, "another cluster")
-	case isDenied && m.MayBeNamer: // the cluster behind the tunnel has shown its id to this user
+	case isDenied && m.MayBeAtTunnel: // the cluster behind the tunnel has shown its id to this user
 		return errHidesID
 	case isDenied: // each change needs that permission too
-		pass()
+		connection.clusterID.Store(&m.ClusterID)
 	case m.Leads: // a controller has named it, so its own cluster is at 3.7-IV0 or newer
 		return errHidesID
 	}
@@ -180,26 +165,31 @@ func IsOtherCluster(err error) bool {
 	return isFailure && f.Cause == OtherCluster
 }
 
-// checkNode returns an error unless the node shows that it has the node id of m.
+// checkNode returns an error unless the node shows that it has the node id of m. It asks once on each connection,
+// because Kafka logs each refusal. A node that has become the leader can still show its id.
 func (c *Client) checkNode(ctx context.Context, m Member, t EndpointType) error {
-	connection, _ := c.peer.current()
-	if !c.hasNodeID(ctx, m, t) {
+	connection := c.Connection()
+	isNode, isChecked := connection.leadsTo(m.ID)
+	if !isChecked || (!isNode && m.Leads) {
+		var err error
+		isNode, err = c.askNodeID(ctx, m, t)
+		if err == nil {
+			connection.noteNode(m.ID, isNode)
+		}
+	}
+	if !isNode {
 		return errOtherNode
 	}
-	c.peer.note(connection, func(shown *identity) { shown.nodeID = &m.ID })
 	return nil
 }
 
-func (c *Client) hasNodeID(ctx context.Context, m Member, t EndpointType) bool {
+// askNodeID returns whether the node shows the node id of m. After an error, it may still do so later.
+func (c *Client) askNodeID(ctx context.Context, m Member, t EndpointType) (bool, error) {
 	if t == Controller {
 		q, err := c.DescribeQuorum(ctx)
 		if err == nil || m.Leads {
-			return err == nil && q.LeaderID == m.ID
+			return err == nil && q.LeaderID == m.ID, err
 		}
-	}
-	connection, shown := c.peer.current()
-	if shown.nodeID != nil || slices.Contains(shown.notNodes, m.ID) { // Kafka logs each refusal
-		return shown.nodeID != nil && *shown.nodeID == m.ID
 	}
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	q.Resources = []kmsg.DescribeConfigsRequestResource{{
@@ -209,12 +199,8 @@ func (c *Client) hasNodeID(ctx context.Context, m Member, t EndpointType) bool {
 	}}
 	r, err := c.Do(ctx, q)
 	if err != nil {
-		return false
+		return false, err
 	}
 	resources := r.(*kmsg.DescribeConfigsResponse).Resources
-	if len(resources) == 1 && resources[0].ErrorCode == 0 {
-		return true
-	}
-	c.peer.note(connection, func(shown *identity) { shown.notNodes = append(shown.notNodes, m.ID) })
-	return false
+	return len(resources) == 1 && resources[0].ErrorCode == 0, nil
 }

@@ -19,16 +19,16 @@ type Member struct {
 	ClusterID string // "": the cluster has none yet, so nothing is checked
 	NamedBy   string // the address, or the directory, from which the command has Address and ClusterID
 
-	Leads      bool // the cluster names it as the active controller
-	MayBeNamer bool // NamedBy is another address, which may lead to this very node, as a tunnel does
-	MayFetch   bool // the user has the CLUSTER_ACTION permission, and perhaps no other
+	Leads         bool // the cluster names it as the active controller
+	MayBeAtTunnel bool // NamedBy is another address, which may lead to this very node, as a tunnel does
+	MayFetch      bool // the user has the CLUSTER_ACTION permission, and perhaps no other
 
-	IsNamer bool // Locate has found the node at NamedBy
+	IsAtTunnel bool // Locate has found the node at NamedBy
 }
 
 // Route returns the address to which the requests for the member go.
 func (m Member) Route() string {
-	if m.IsNamer {
+	if m.IsAtTunnel {
 		return m.NamedBy
 	}
 	return m.Address
@@ -60,7 +60,7 @@ func Locate(ctx context.Context, m Member, to func(address string) *Client) (Mem
 		_, err := to(m.Route()).As(m).checkMember(ctx)
 		return err
 	}
-	if !m.MayBeNamer {
+	if !m.MayBeAtTunnel {
 		err := check(ctx, m)
 		if local, isOwn := m.OnThisMachine(err); isOwn {
 			m.Address = local
@@ -68,11 +68,11 @@ func Locate(ctx context.Context, m Member, to func(address string) *Client) (Mem
 		}
 		return m, err
 	}
-	namer := m
-	namer.IsNamer = true
+	atTunnel := m
+	atTunnel.IsAtTunnel = true
 	if m.Leads {
-		if check(ctx, namer) == nil {
-			return namer, nil
+		if check(ctx, atTunnel) == nil {
+			return atTunnel, nil
 		}
 		return m, check(ctx, m)
 	}
@@ -89,10 +89,10 @@ func Locate(ctx context.Context, m Member, to func(address string) *Client) (Mem
 	if !isSlow && advertisedErr == nil {
 		return m, nil
 	}
-	if check(ctx, namer) == nil {
+	if check(ctx, atTunnel) == nil {
 		cancel()
 		<-ended.Done()
-		return namer, nil
+		return atTunnel, nil
 	}
 	<-ended.Done()
 	return m, advertisedErr

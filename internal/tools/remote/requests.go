@@ -51,10 +51,10 @@ func (c *Client) UsesZooKeeper(ctx context.Context) (bool, error) {
 func (c *Client) DescribeCluster(ctx context.Context, t EndpointType) (*kmsg.DescribeClusterResponse, error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.EndpointType = int8(t)
-	connection, _ := c.peer.current()
+	connection := c.Connection()
 	r, err := Query[*kmsg.DescribeClusterResponse](ctx, c, q)
-	if err == nil {
-		c.peer.note(connection, func(shown *identity) { shown.clusterID = r.ClusterID })
+	if err == nil && connection != nil && connection == c.Connection() {
+		connection.clusterID.Store(&r.ClusterID)
 	}
 	return r, err
 }
