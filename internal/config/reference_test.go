@@ -34,7 +34,8 @@ var referenceSections = []struct {
 	{refused, "Refused", "kstorage does not implement these. A node refuses to start if one of them\n" +
 		"[would protect that node in Kafka](../COMPAT.md#refused-settings)."},
 	{ignored, "Ignored",
-		"These have no effect on a kstorage node. At its start, a node warns of those that you have set."},
+		"These have no effect on a kstorage node. At its start, a node warns of those that you have set,\n" +
+			"except `ssl.keymanager.algorithm=PKIX`."},
 }
 
 // TestDocs checks that docs/settings.md matches the table of settings.

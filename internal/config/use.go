@@ -34,6 +34,8 @@ func (c *Config) useOf(p property) use {
 	switch {
 	case !ok, s.use == inherited && !c.IsController:
 		return ignored
+	case s.name == "ssl.keymanager.algorithm" && strings.EqualFold(value, "PKIX"):
+		return honoured // kstorage always chooses a key by its role, and Kafka needs this value for that
 	case s.listener == "" && s.use != refused:
 		return s.use
 	case value == s.fallback, IsBuiltIn(s.name, value):

@@ -157,6 +157,22 @@ func TestQuorumWithRenewalWithoutClientAuth(t *testing.T) {
 	}
 }
 
+func TestAdvisedKeyManagerGetsNoWarning(t *testing.T) {
+	ca := pki.Root("ca")
+	for line, want := range map[string]bool{
+		"ssl.keymanager.algorithm=PKIX\n":                          false,
+		"listener.name.controller.ssl.keymanager.algorithm=pkix\n": false,
+		"ssl.keymanager.algorithm=Custom\n":                        true,
+	} {
+		c := inlineTLS(ca.Issue("node"), ca)
+		c.lines = line + c.lines
+		_, s, err := c.settings(t)
+		if err != nil || strings.Contains(fmt.Sprint(s.Warnings), "ssl.keymanager") != want {
+			t.Errorf("%s: error %v, warnings %q", line, err, s.Warnings)
+		}
+	}
+}
+
 // With SASL, ssl.client.auth counts only with the listener's prefix.
 func TestClientRoleNeedsClientAuthInEffect(t *testing.T) {
 	ca := pki.Root("ca")
