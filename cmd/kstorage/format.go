@@ -155,7 +155,7 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 		return err
 	}
 	s.warnUnshared(conf, o.writeConfig)
-	s.warnOfQuorumSecurity(conf, options)
+	s.warnOfQuorumSecurity(o, conf, options, found)
 	saveConfig, err := o.configWriter(in, conf)
 	if err != nil {
 		return err
