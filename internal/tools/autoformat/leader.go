@@ -63,4 +63,4 @@ func (n *joiningNode) readAt(ctx context.Context, r report, address string) lead
 }
 
 // connectTo returns a client of a member. The caller closes it.
-func (n *joiningNode) connectTo(m remote.Member) *remote.Client { return n.connect(m.Address).As(m) }
+func (n *joiningNode) connectTo(m remote.Member) *remote.Client { return n.connect(m.Address).As(&m) }

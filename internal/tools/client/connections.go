@@ -51,18 +51,11 @@ func (c *connections) to(address string) *remote.Client {
 
 // of returns the shared client of a node. At an address that the cluster has named, it sends no request to another
 // cluster.
-func (c *connections) of(n Node) *remote.Client { return n.guard(c.to(n.route())) }
+func (c *connections) of(n Node) *remote.Client { return c.to(n.route()).As(n.member) }
 
 // open is of with a connection of its own, whose requests only their context limits. The caller closes it.
 func (c *connections) open(n Node) *remote.Client {
-	return n.guard(remote.NewClient(n.route(), c.remoteOptions()))
-}
-
-func (n Node) guard(client *remote.Client) *remote.Client {
-	if n.member == nil {
-		return client
-	}
-	return client.As(*n.member)
+	return remote.NewClient(n.route(), c.remoteOptions()).As(n.member)
 }
 
 func (c *connections) remoteOptions() remote.Options {

@@ -142,7 +142,7 @@ func (s *surveyor) probe(ctx context.Context, voter Node, secure remote.SecureFu
 	case dialErr != nil:
 		return dialOutcome(remote.ClassifyDial(dialErr))
 	case endpointType == remote.Controller:
-		if _, err := voter.guard(client).EndpointType(ctx); remote.IsOtherCluster(err) {
+		if _, err := client.As(voter.member).EndpointType(ctx); remote.IsOtherCluster(err) {
 			return health.Refused, remote.Classify(err).Reason
 		}
 		return health.Responded, ""

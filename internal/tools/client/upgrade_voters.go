@@ -27,7 +27,8 @@ func (c *Cluster) releaseHint() string {
 // voterWait repeats an update that the leader refuses until it has heard from each voter. A voter registers after each
 // start, and reports its support of kraft.version to each new leader, which takes Kafka some seconds.
 //
-// Unlike Kafka, whose tool fails. The wait only follows a refusal, so it never delays or stops another update.
+// Unlike Kafka, whose tool fails. The wait only follows a refusal, so it never delays or stops another update. With
+// Options.FullTimeout, it also covers a voter that is down.
 type voterWait struct {
 	cluster *Cluster
 	levels  []features.Level
@@ -42,9 +43,6 @@ type voterWait struct {
 	watch           *health.Watch // nil until the leader has described the quorum
 }
 
-// usesFullTimeout reports whether the user has asked for a wait, which then also covers a voter that is down.
-func (w *voterWait) usesFullTimeout() bool { return w.cluster.options.FullTimeout }
-
 // run sends the update, and returns the last outcome. Only validations are repeated, so the end of the wait leaves no
 // change in doubt.
 func (w *voterWait) run(ctx context.Context) Outcome {
@@ -53,7 +51,7 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 		return w.outcome
 	}
 	limited := w.cluster
-	if !w.usesFullTimeout() {
+	if !w.cluster.options.FullTimeout {
 		limited = limited.limitedTo(voterReportTime)
 	}
 	// The error of retry adds nothing to the outcome.
@@ -88,7 +86,7 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 // awaits reports whether a refusal may end when the leader has heard from each voter. A voter that restarts with a new
 // release has its old registration until then.
 func (w *voterWait) awaits(refusal error) bool {
-	mayBeOutdated := w.usesFullTimeout() && w.mayHaveOldNodes && lacksLevel(refusal)
+	mayBeOutdated := w.cluster.options.FullTimeout && w.mayHaveOldNodes && lacksLevel(refusal)
 	return mayBeOutdated || awaitsVoter(refusal)
 }
 
@@ -129,7 +127,7 @@ func (w *voterWait) findObstacle(ctx context.Context, c *Cluster) (keepsWaiting 
 	}
 	if stopped := w.watch.StoppedVoters(); stopped != nil {
 		w.outcome.Obstacle = stopped
-		return w.usesFullTimeout()
+		return w.cluster.options.FullTimeout
 	}
 	w.outcome.Obstacle = w.oldVoters
 	return true

@@ -26,7 +26,7 @@ func DescribeVoter(voter remote.Member) (*health.Quorum, error) {
 	defer cancel()
 	client := remote.NewClient(voter.Address, remote.Options{Self: wire.Self{ClientID: "kstorage"}})
 	defer client.Close()
-	q, err := client.As(voter).DescribeQuorum(ctx)
+	q, err := client.As(&voter).DescribeQuorum(ctx)
 	switch {
 	case err == nil:
 		return q, nil

@@ -56,7 +56,7 @@ type Client struct {
 func NewClient(address string, o Options) *Client {
 	c := &Client{address: address, options: o, latest: new(atomic.Pointer[Connection]), reportQuota: new(sync.Once)}
 	c.wire = wire.NewClient(address, o.Self, func(ctx context.Context, address string) (net.Conn, error) {
-		c.latest.Store(&Connection{isNode: map[int32]bool{}})
+		c.latest.Store(new(Connection))
 		return o.connect(ctx, address)
 	})
 	return c
@@ -106,18 +106,14 @@ func (c *Client) Do(ctx context.Context, q kmsg.Request) (kmsg.Response, error) 
 func (c *Client) call(
 	ctx context.Context, key, newest int16, build func(version int16) (kmsg.Request, error),
 ) (kmsg.Response, error) {
-	var checked *Connection
-	if c.member != nil {
-		var err error
-		checked, err = c.checkMember(ctx)
-		if err != nil {
-			return nil, err
-		}
+	checked, err := c.checkMember(ctx)
+	if err != nil {
+		return nil, err
 	}
 	ctx, done := c.limit(ctx)
 	defer done()
 	return c.wire.Call(ctx, key, newest, func(version int16) (kmsg.Request, error) {
-		if c.member != nil && c.Connection() != checked {
+		if checked != nil && c.Connection() != checked {
 			return nil, errReconnected
 		}
 		return build(version)
@@ -139,10 +135,8 @@ func Query[R kmsg.Response](ctx context.Context, c *Client, q kmsg.Request) (R, 
 
 // Version returns the newest version of an API that both sides support.
 func (c *Client) Version(ctx context.Context, key kmsg.Key) (int16, error) {
-	if c.member != nil {
-		if _, err := c.checkMember(ctx); err != nil {
-			return 0, err
-		}
+	if _, err := c.checkMember(ctx); err != nil {
+		return 0, err
 	}
 	ctx, done := c.limit(ctx)
 	defer done()

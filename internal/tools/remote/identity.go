@@ -20,27 +20,12 @@ import (
 // because it may lead to another node.
 type Connection struct {
 	clusterID atomic.Pointer[string] // needs no further check; nil: none
-
-	mu     sync.Mutex
-	isNode map[int32]bool // by the node ids that were checked
+	isNode    sync.Map               // a bool for each node id that was checked
 }
 
 func (c *Connection) hasShownCluster(id string) bool {
 	shown := c.clusterID.Load()
 	return shown != nil && *shown == id
-}
-
-func (c *Connection) noteNode(id int32, is bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.isNode[id] = is
-}
-
-func (c *Connection) leadsTo(id int32) (leads, isChecked bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	leads, isChecked = c.isNode[id]
-	return leads, isChecked
 }
 
 var (
@@ -51,19 +36,21 @@ var (
 
 // As returns a client that shares the connection of c, but sends its requests only to the cluster of m. A node that
 // does not show its cluster id usually passes, because the user may lack the permission, or the node may have no id
-// yet. checkCluster has the exceptions.
-func (c *Client) As(m Member) *Client {
+// yet. checkCluster has the exceptions. Without a member, the client checks nothing.
+func (c *Client) As(m *Member) *Client {
 	checked := *c
-	checked.member = &m
+	checked.member = m
 	return &checked
 }
 
-// checkMember connects if necessary, and returns the connection that it has checked. An error is marked as unsent,
-// because the caller's request has not left yet.
+// checkMember connects if necessary, and returns the connection that it has checked, if any. An error is marked as
+// unsent, because the caller's request has not left yet.
 func (c *Client) checkMember(ctx context.Context) (*Connection, error) {
+	if c.member == nil {
+		return nil, nil
+	}
 	m := *c.member
-	plain := *c
-	plain.member = nil
+	plain := c.As(nil)
 	endpointType, err := plain.EndpointType(ctx)
 	if err != nil {
 		return nil, err
@@ -169,15 +156,18 @@ func IsOtherCluster(err error) bool {
 // because Kafka logs each refusal. A node that has become the leader can still show its id.
 func (c *Client) checkNode(ctx context.Context, m Member, t EndpointType) error {
 	connection := c.Connection()
-	isNode, isChecked := connection.leadsTo(m.ID)
-	if !isChecked || (!isNode && m.Leads) {
-		var err error
-		isNode, err = c.askNodeID(ctx, m, t)
-		if err == nil {
-			connection.noteNode(m.ID, isNode)
-		}
+	isNode, isChecked := connection.isNode.Load(m.ID)
+	if isNode == true {
+		return nil
 	}
-	if !isNode {
+	if isChecked && !m.Leads {
+		return errOtherNode
+	}
+	shows, err := c.askNodeID(ctx, m, t)
+	if err == nil {
+		connection.isNode.Store(m.ID, shows)
+	}
+	if !shows {
 		return errOtherNode
 	}
 	return nil

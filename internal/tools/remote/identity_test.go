@@ -81,7 +81,7 @@ func TestNoUpdateReachesAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		own := &testBroker{clusterID: "own"}
 		other := &testBroker{clusterID: "other"}
-		c := clientOf(t, own, other).As(ownMember)
+		c := clientOf(t, own, other).As(&ownMember)
 		for range 2 {
 			if _, err := c.Do(t.Context(), kmsg.NewPtrUpdateFeaturesRequest()); err != nil {
 				t.Fatal(err)
@@ -113,7 +113,7 @@ func TestConnectionIsReplacedAfterTheCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		own := &testBroker{clusterID: "own"}
 		other := &testBroker{clusterID: "other"}
-		c := clientOf(t, own, other).As(ownMember)
+		c := clientOf(t, own, other).As(&ownMember)
 		c.options.RequestTimeout = time.Minute
 		ctx := hookedContext{t.Context(), func() {
 			if own.count(kmsg.DescribeCluster) > 0 {

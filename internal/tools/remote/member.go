@@ -57,7 +57,7 @@ const headStart = time.Second
 // shows it only by refusing to describe the settings of other nodes, which Kafka logs. So that is the second choice.
 func Locate(ctx context.Context, m Member, to func(address string) *Client) (Member, error) {
 	check := func(ctx context.Context, m Member) error {
-		_, err := to(m.Route()).As(m).checkMember(ctx)
+		_, err := to(m.Route()).As(&m).checkMember(ctx)
 		return err
 	}
 	if !m.MayBeAtTunnel {
