@@ -78,6 +78,9 @@ func (s *session) reportUnchanged(
 	if isBlocked {
 		text = "The upgrade is blocked: " + staysText(present) + ".\n"
 	}
+	if isBlocked && o.atLeast.IsSet() {
+		text = "Only a newer release is blocked: " + staysText(present) + ".\n"
+	}
 	if o.wait.On && o.atLeast.IsSet() {
 		// This run may repeat one that has raised the level, and whose wait has failed. It must not pass more easily.
 		if !s.JSON { // otherwise wait prints the document, with its result

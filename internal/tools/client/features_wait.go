@@ -38,7 +38,8 @@ func (f Features) Wait(ctx context.Context, levels []features.Level) (Reported, 
 		return w.Reported, nil
 	}
 	if errors.As(err, new(behindError)) {
-		setFix(err, "start the nodes that do not report the levels, or check their logs; "+fixWaitLonger)
+		setFix(err, "start the nodes that do not report the levels, or check their logs and advertised.listeners; "+
+			fixWaitLonger)
 	}
 	return Reported{}, err
 }

@@ -55,20 +55,35 @@ func (d *discovery) responsible(ctx context.Context) (Node, error) {
 // reachListedVoter connects to a leader whose entry in controller.quorum.voters is not its advertised address. The
 // entry applies only while the quorum is static, and may stay in the file afterwards.
 func (d *discovery) reachListedVoter(ctx context.Context, leader Node, entry string) (Node, error) {
-	listed, listedErr := d.reach(ctx, leader.at(entry))
-	if listedErr == nil && !d.leadsDynamicQuorum(ctx, listed) {
-		return listed, nil
+	isDynamic, isKnown := d.askQuorumKind(ctx, leader.at(entry), leader)
+	if isDynamic {
+		return d.reach(ctx, leader)
 	}
-	advertised, err := d.reach(ctx, leader)
-	if listedErr == nil || (err == nil && d.leadsDynamicQuorum(ctx, advertised)) {
-		return advertised, err
+	listed, err := d.reach(ctx, leader.at(entry))
+	if err == nil && !isKnown {
+		err = pendingf("%v does not describe the quorum", listed)
 	}
-	return listed, listedErr
+	return listed, err
 }
 
-func (d *discovery) leadsDynamicQuorum(ctx context.Context, n Node) bool {
-	q, err := send(ctx, d, n, idempotentRequest, describeQuorum)
-	return err == nil && q.Dynamic()
+// askQuorumKind asks the leader at each of its addresses, first briefly, so that a silent one costs little. The result
+// holds for the whole command.
+func (d *discovery) askQuorumKind(ctx context.Context, addresses ...Node) (isDynamic, isKnown bool) {
+	if known := d.search.isDynamic.Load(); known != nil {
+		return *known, true
+	}
+	for _, limit := range []time.Duration{slowAfter, nodeTimeout} {
+		for _, n := range addresses {
+			limited, cancel := context.WithTimeout(ctx, limit)
+			q, err := send(limited, d, n, idempotentRequest, describeQuorum)
+			cancel()
+			if err == nil {
+				d.search.isDynamic.Store(new(q.Dynamic()))
+				return q.Dynamic(), true
+			}
+		}
+	}
+	return false, false
 }
 
 // reach connects to the active controller. If that fails, no change has been sent.
@@ -85,8 +100,11 @@ func (d *discovery) reach(ctx context.Context, leader Node) (Node, error) {
 	return leader, err
 }
 
-// leaderSearch is what the clients of one command know from their search for a leader that no controller lists.
+// leaderSearch is what the clients of one command know from their search for the leader.
 type leaderSearch struct {
+	isDynamic atomic.Pointer[bool] // nil: not known
+
+	// These are for a leader that no controller lists.
 	since       atomic.Pointer[time.Time] // when a controller first listed no leader
 	fetchDenied atomic.Bool               // no further Fetch follows, because Kafka logs each denial
 	found       atomic.Bool

@@ -6,6 +6,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/config"
 )
@@ -79,5 +82,41 @@ func TestUnregisteredLeaderNeedsItsEndpoint(t *testing.T) {
 		m.unregistered = true
 		v, _ := HealthQuestion{}.Ask(t.Context(), m.client(network{"c-tunnel:1": m.network()["c1:1"]}, "c-tunnel:1"))
 		checkVerdict(t, "through a tunnel", v, "does not reach it at c1:1")
+	})
+}
+
+// The quorum has become dynamic, and the node's file still has controller.quorum.voters.
+func TestOutdatedEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		nodes := m.network()
+		ask := func() Verdict {
+			c := m.client(nodes, "c2:1")
+			c.options.Server = routeOf("listed")
+			v, _ := HealthQuestion{}.Ask(t.Context(), c)
+			return v
+		}
+		nodes["listed:1"] = func([]byte) []byte { return silence }
+		start := time.Now()
+		if v := ask(); !v.Good || time.Since(start) > 2*slowAfter {
+			t.Errorf("a silent entry: %+v after %v", v, time.Since(start))
+		}
+
+		delete(nodes, "c1:1")
+		descriptions := 0
+		nodes["listed:1"] = speaks(t, quorumAPIs, func(q kmsg.Request) (kmsg.Response, error) {
+			if q.Key() == kmsg.DescribeQuorum.Int16() {
+				descriptions++
+				if descriptions <= 2 {
+					return nil, errClosed
+				}
+			}
+			return m.respond(1, q)
+		})
+		c := m.client(nodes, "c2:1")
+		c.options.Server = routeOf("listed")
+		if n, err := c.discovery.responsible(t.Context()); err == nil {
+			t.Errorf("a failed request has passed for a static quorum at %v", n)
+		}
 	})
 }
