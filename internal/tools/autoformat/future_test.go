@@ -25,7 +25,7 @@ func TestAdviceCoversAnInterruptedMove(t *testing.T) {
 		b.move("a-0", "d1", "d2")
 		b.expect(b.options(), blockedFuture)
 		b.remove(futureOfA)
-		b.expect(b.options(), `nothing\n[^\n]*new directory id: a-0[^\n]*$`)
+		b.expect(b.options(), `nothing\n[^\n]*new directory id: a-0\. If one[^\n]*$`)
 	})
 }
 

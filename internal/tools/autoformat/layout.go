@@ -128,17 +128,19 @@ func (n *node) warnOfLayout(view metadata.BrokerView) {
 	// reports the new directory.
 	const restart = "has no leader after the start, restart the broker once more"
 	moved := n.dirs.movedReplicas(view)
-	// An outdated copy looks like a right move, unless the node still has the old directory to compare it with.
+	// An outdated copy looks like a right move or a new meta.properties, unless the node still has the old directory to
+	// compare it with.
 	unchecked := slices.DeleteFunc(slices.Clone(moved), func(r replica) bool {
 		return r.Directory(id) == n.dirs.metadataID()
 	})
 	switch {
 	case len(unchecked) > 0: // a warning does not stop the boot, so Kafka may already run when this is read
-		n.warn("broker %d has used these replicas last on another disk: %s. Unless you have just moved them from there, "+
-			"the copies in log.dirs are outdated, and all replicas can lose the newer records. In that case, if the "+
-			"broker has not started yet, mount the other disk, and go back to the log.dirs that had it. If it has "+
-			"started, each disk may have records that the other lacks: stop the service, and back up these partitions "+
-			"from both disks before you change anything. If you have just moved them, and a partition %s",
+		n.warn("replicas of broker %d have a new directory id: %s. That is harmless if you have just moved them from "+
+			"another disk, or if they have stayed in a directory that has a new meta.properties. Otherwise they may be "+
+			"outdated copies, and all replicas can lose the newer records. In that case, if the broker has not started "+
+			"yet, go back to the disk and the log.dirs that it has used last. If it has started, each disk may have "+
+			"records that the other lacks: stop the service, and back up these partitions from both disks before you "+
+			"change anything. If the cause is harmless, and a partition %s",
 			id, abbreviate(unchecked), restart)
 	case len(moved) > 0:
 		n.warn("replicas of broker %d have a new directory id: %s. If one of these partitions %s",

@@ -248,7 +248,7 @@ func (n *relaidNode) check() {
 			n.t.Fatalf("Kafka starts on %v, but:\n%s", n.now, text)
 		case n.kafkaStarts() && strings.Contains(text, "mount it"):
 			n.t.Fatalf("a right move gets:\n%s", text)
-		case n.kafkaStarts() && strings.Contains(text, "are outdated") != n.hasDroppedDataDisk():
+		case n.kafkaStarts() && strings.Contains(text, "may be outdated") != n.hasDroppedDataDisk():
 			n.t.Fatalf("only the partitions of a dropped disk may be outdated copies, but %v gets:\n%s", n.now, text)
 		case passes && n.mustNotPass(), passes && hasAllFiles && !n.kafkaStarts():
 			n.t.Fatalf("%v passes:\n%s", n.now, text)

@@ -38,7 +38,7 @@ func TestOnlyAMisplacedReplicaIsToBeMoved(t *testing.T) {
 		{"the only replica", func(b *usedBroker) { b.assign("a", b.ids[0], 1) }, outside},
 		{"not yet reported", func(b *usedBroker) { b.assign("a", metadata.UnassignedDirectory, 1) }, outside},
 		{"beside a leftover, with which Kafka would stop", func(b *usedBroker) { b.mkdir("d1/b-0") }, outside + move},
-		{"copied", func(b *usedBroker) { b.mkdir("d2/a-0") }, `nothing\n[^\n]*new directory id: a-0[^\n]*once more$`},
+		{"copied", func(b *usedBroker) { b.mkdir("d2/a-0") }, `nothing\n[^\n]*new directory id: a-0\. If one.*once more$`},
 		{"copied in part", func(b *usedBroker) {
 			b.write("d1/a-0/0.log", "records")
 			b.write("d2/a-0/0.log", "rec")
@@ -89,8 +89,9 @@ func TestCopyOfAReplicaOnAnotherDiskMayBeOutdated(t *testing.T) {
 	b.assign("a", b.ids[1], 1, 2)
 	b.assign("b", b.ids[1], 2)
 	b.dropD2()
-	const warning = `broker 1 has used these replicas last on another disk: a-0\. Unless you have just moved them` +
-		`[^\n]* outdated, and all replicas can lose the newer records[^\n]* has not started yet, mount the other disk` +
+	const warning = `replicas of broker 1 have a new directory id: a-0\. That is harmless if you have just moved them` +
+		`[^\n]* may be outdated copies, and all replicas can lose the newer records` +
+		`[^\n]* has not started yet, go back to the disk and the log.dirs that it has used last\.` +
 		`[^\n]* If it has started, [^\n]*: stop the service, and back up these partitions from both disks` +
 		`[^\n]* once more$`
 	b.expect(b.options(), `nothing\n`+warning)
@@ -98,6 +99,16 @@ func TestCopyOfAReplicaOnAnotherDiskMayBeOutdated(t *testing.T) {
 	b.register(b.ids[0])
 	b.assign("a", b.ids[0], 1, 2)
 	b.expect(b.options(), `nothing$`)
+}
+
+// The repair of a corrupt metadata log leaves a-0 in place, and gives its directory a new id. No other disk exists.
+func TestNewMetaPropertiesIsAHarmlessCause(t *testing.T) {
+	b := newUsedBroker(t, "broker")
+	b.write("d1/meta.properties", string(metaprops.Properties{
+		Version: metaprops.V1, ClusterID: testCluster, NodeID: 1, DirectoryID: metaprops.DirectoryID{0x42, 1},
+	}.Encode(time.Time{})))
+	b.expect(b.options(), `nothing\nreplicas of broker 1 have a new directory id: a-0\. `+
+		`That is harmless if [^.]* a new meta\.properties\.[^\n]*$`)
 }
 
 // The log has a voter's records only beside the directory id with which the voter has acknowledged them.

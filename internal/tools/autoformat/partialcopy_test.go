@@ -18,7 +18,7 @@ func (b *usedBroker) writeSegments(partition string, segments sizes) {
 
 func TestCopyIsComparedByItsSegments(t *testing.T) {
 	const (
-		passes  = `nothing\n[^\n]*new directory id: a-0[^\n]*$`
+		passes  = `nothing\n[^\n]*new directory id: a-0\. If one[^\n]*$`
 		refused = `error\nlog.dirs has incomplete copies [^\n]*/d2/a-0 `
 	)
 	original := sizes{100: 50, 150: 50, 200: 30}
