@@ -164,11 +164,12 @@ func (d directories) movedReplicas(view metadata.BrokerView) []replica {
 // lacksUnexplainedDisk reports whether a registered broker has had a disk that may only be unmounted. A directory is
 // accounted for if its replicas were moved, or if it now has only the metadata, unless one of its replicas is in lost.
 func (d directories) lacksUnexplainedDisk(view metadata.BrokerView, lost []replica) bool {
-	if len(d.In(metaprops.Formatted)) == 0 { // an old registration has no directory ids
+	moved := d.movedReplicas(view)
+	if len(d.In(metaprops.Formatted)) == 0 && len(moved) == 0 { // an old registration has no directory ids
 		return true
 	}
 	explained := map[uuid.UUID]bool{d.metadataID(): true}
-	for _, r := range d.movedReplicas(view) {
+	for _, r := range moved {
 		explained[r.Directory(d.nodeID)] = true
 	}
 	for _, r := range lost {

@@ -111,6 +111,25 @@ func TestNewMetaPropertiesIsAHarmlessCause(t *testing.T) {
 		`That is harmless if [^.]* a new meta\.properties\.[^\n]*$`)
 }
 
+// During that repair, a node has no meta.properties at all. Only a replica that is gone points to another disk.
+func TestKeptReplicasExplainAnUnformattedDisk(t *testing.T) {
+	b := newUsedBroker(t, "broker")
+	b.mkdir("aside")
+	for _, dir := range []string{"d1", "d2", "m"} {
+		b.move("meta.properties", dir, "aside")
+	}
+	warnings := func() string {
+		n := b.node()
+		n.warnOfOtherDisk(b.image.ViewOf(1))
+		return strings.Join(n.warnings, "\n")
+	}
+	if got := warnings(); got != "" {
+		t.Errorf("a broker with all its replicas gets: %s", got)
+	}
+	b.move("b-0", "d2", "aside")
+	matches(t, warnings(), `the cluster knows broker 1 with another disk`)
+}
+
 // The log has a voter's records only beside the directory id with which the voter has acknowledged them.
 func TestMovedLogOfAVoterAmongThree(t *testing.T) {
 	b := newUsedBroker(t, "broker,controller")
