@@ -135,6 +135,7 @@ func (o *brokerOutage) recipe(block recipeBlock, partition int, dir, best string
 	}
 	cmd := exec.Command("sh", "-c", strings.NewReplacer(
 		"scp", "cp",
+		"kafka:kafka", fmt.Sprintf("%d:%d", os.Getuid(), os.Getgid()),
 		"kafka1:/var/lib/kafka/data", best,
 		"/var/lib/kafka/data", dir,
 		"orders-0", fmt.Sprint("orders-", partition),
