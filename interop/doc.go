@@ -34,6 +34,7 @@
 //	node_test.go            writes a node's server.properties, and formats the node
 //	host_test.go            runs Kafka's tools and ours
 //	process_test.go         starts, awaits and stops a process
+//	callback_test.go        runs a script that stops and starts the test's servers
 //	start_host_test.go      runs nodes with Kafka or with kstorage, and waits for their quorum
 //
 // Each other file without a test serves a few scenarios. Most share a prefix with them, as outage_cluster_test.go does

@@ -3,11 +3,7 @@
 package interop
 
 import (
-	"bufio"
 	"context"
-	"errors"
-	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -19,7 +15,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	harness "kstorage/internal/testing/cluster"
 	"kstorage/interop/kafkajars"
 )
 
@@ -67,7 +62,7 @@ func TestRoll(t *testing.T) {
 		t.Errorf("restarted %v", restarted)
 	}
 	finish()
-	c.checkISRs(t)
+	c.checkISRs(t, 4)
 
 	levels := func() string { return kfeatures(t, append(controllerAdmin(c.brokers...), "describe")...).stdout }
 	before := levels()
@@ -131,42 +126,21 @@ func (c *rolled) withOneDown(t *testing.T, old engine) {
 // roll runs the script. Its program for a restart calls restart.
 func (c *rolled) roll(t *testing.T, options []string, restart func(id int)) result {
 	t.Helper()
-	bin := t.TempDir()
-	program := filepath.Join(bin, "restart")
-	requests, request, err1 := os.Pipe()
-	response, responses, err2 := os.Pipe()
-	if err := errors.Join(err1, err2,
-		harness.WriteProgram(program, "#!/bin/sh\necho \"$1\" >&3 && read -r done <&4\n"),
-		os.Symlink(lab.kstorage, filepath.Join(bin, "kstorage")), os.Symlink(lab.kfeatures, filepath.Join(bin, "kfeatures")),
-	); err != nil {
-		t.Fatal(err)
-	}
-	defer requests.Close()
-	defer responses.Close()
-	var stdout, stderr strings.Builder
+	bin := toolsWithCallback(t, "restart")
 	cmd := exec.CommandContext(t.Context(), "../examples/roll.sh",
-		slices.Concat([]string{program, "1 2 3", "--timeout", "3m"}, options)...)
+		slices.Concat([]string{filepath.Join(bin, "restart"), "1 2 3", "--timeout", "3m"}, options)...)
 	cmd.Env = []string{"PATH=" + bin} // so it has no tool of Kafka
-	cmd.ExtraFiles = []*os.File{request, response}
-	cmd.Stdout = &stdout
-	cmd.Stderr = &stderr
-	if err := errors.Join(cmd.Start(), request.Close(), response.Close()); err != nil {
-		t.Fatal(err)
-	}
-	for lines := bufio.NewScanner(requests); lines.Scan(); fmt.Fprintln(responses) {
-		id, _ := strconv.Atoi(lines.Text())
+	return runWithCallback(t, cmd, func(argument string) {
+		id, _ := strconv.Atoi(argument)
 		restart(id)
-	}
-	cmd.Wait()
-	r := result{command: cmd.String(), exit: cmd.ProcessState.ExitCode(), stdout: stdout.String(), stderr: stderr.String()}
-	t.Log(r)
-	return r
+	})
 }
 
 // produce writes numbers with acks=all. Its result stops that, and checks that each number can be read.
-func (c *rolled) produce(t *testing.T) (finish func()) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.addresses...), kgo.DefaultProduceTopic("numbers"),
+func (c *rolled) produce(t *testing.T, options ...kgo.Opt) (finish func()) {
+	options = append(options, kgo.SeedBrokers(c.addresses...), kgo.DefaultProduceTopic("numbers"),
 		kgo.MetadataMinAge(100*time.Millisecond))
+	client, err := kgo.NewClient(options...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,11 +176,11 @@ func (c *rolled) produce(t *testing.T) (finish func()) {
 	}
 }
 
-// checkISRs looks at every ISR that the metadata log has ever had.
-func (c *rolled) checkISRs(t *testing.T) {
+// checkISRs looks at every ISR that the metadata log has ever had, after at least so many restarts of a broker.
+func (c *rolled) checkISRs(t *testing.T, restarts int) {
 	log := kstorage(t, lab.scratch, nil, "dump", "--topic", "numbers", c.brokers[0].metadata).stdout
 	shrunk := regexp.MustCompile(`"isr":\[\d,\d\]`).FindAllString(log, -1)
-	if below := regexp.MustCompile(`.*"isr":\[\d?\].*`).FindString(log); below != "" || len(shrunk) < 4*3 {
+	if below := regexp.MustCompile(`.*"isr":\[\d?\].*`).FindString(log); below != "" || len(shrunk) < restarts*3 {
 		t.Errorf("%d ISRs have two members; below min.insync.replicas: %q", len(shrunk), below)
 	}
 }
