@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
@@ -59,6 +60,7 @@ func TestWaitForAuthorization(t *testing.T) {
 	} {
 		n := &node{peers: &wire.Peers{}}
 		n.raftLoop = &raftLoop{logger: slog.New(slog.DiscardHandler)}
+		n.Config = &config.Config{ControllerListenerNames: []string{"CONTROLLER"}}
 		n.settings.Rules = test.rules
 		n.raftLoop.AfterEffect(raft.Notice{From: 2, Code: test.code})
 		got := n.waitsFor(&replica.View{Leader: raft.LeaderChanged{LeaderID: raft.None}, Image: imageOf(t)})
