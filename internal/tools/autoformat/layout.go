@@ -162,7 +162,7 @@ func (d directories) movedReplicas(view metadata.BrokerView) []replica {
 }
 
 // lacksUnexplainedDisk reports whether a registered broker has had a disk that may only be unmounted. A directory is
-// accounted for if its replicas were moved, or if it now has only the metadata, unless one of its replicas is in lost.
+// accounted for if log.dirs has its replicas, or if it now has only the metadata, unless one of them is in lost.
 func (d directories) lacksUnexplainedDisk(view metadata.BrokerView, lost []replica) bool {
 	moved := d.movedReplicas(view)
 	if len(d.In(metaprops.Formatted)) == 0 && len(moved) == 0 { // an old registration has no directory ids

@@ -21,10 +21,13 @@ func (d Downgrade) Run(ctx context.Context, c *Cluster, kind UpgradeType, valida
 	return wait.run(ctx)
 }
 
-// WaitDowngraded waits until every registered controller and broker has rewritten its files after a downgrade from
-// 4.4-KIP1262. It asks the active controller, because any other node may not have seen the downgrade yet.
-func (f Features) WaitDowngraded(ctx context.Context) error {
-	err := f.cluster.retry(ctx, task{doing: "confirm the downgrade on every node"}, f.checkDowngraded)
+// WaitForFiles waits until every registered controller and broker has rewritten its files, if the downgrade may have
+// dropped the cluster id. It asks the active controller, because any other node may not have seen the downgrade yet.
+func (d Downgrade) WaitForFiles(ctx context.Context, c *Cluster) error {
+	if !mayDropClusterID(d.Levels) {
+		return nil
+	}
+	err := c.retry(ctx, task{doing: "confirm the downgrade on every node"}, c.checkDowngraded)
 	if errors.Is(err, errDowngradePending) {
 		setFix(err, fmt.Sprintf("run %v on these nodes, or unregister those that are gone, then repeat this command\n"+
 			"if such a node runs already, its log names any directory that it cannot rewrite\n"+
@@ -33,8 +36,14 @@ func (f Features) WaitDowngraded(ctx context.Context) error {
 	return err
 }
 
-func (f Features) checkDowngraded(ctx context.Context) error {
-	r, err := f.validateDowngrade(ctx)
+// checkDowngraded validates a downgrade that changes nothing. The response names the nodes that have not finished.
+func (c *Cluster) checkDowngraded(ctx context.Context) error {
+	n, err := c.discovery.responsible(ctx)
+	if err != nil {
+		return err
+	}
+	q := updateRequest(nil, SafeDowngrade, true, c.options.Settings.RequestTimeout)
+	r, err := query[*kmsg.UpdateFeaturesResponse](ctx, c, n, q)
 	if err != nil {
 		return err
 	}
@@ -46,15 +55,4 @@ func (f Features) checkDowngraded(ctx context.Context) error {
 		return pendingf("%w: %s", errDowngradePending, strings.Join(nodes, ", "))
 	}
 	return nil
-}
-
-// validateDowngrade sends a downgrade that changes nothing.
-func (f Features) validateDowngrade(ctx context.Context) (*kmsg.UpdateFeaturesResponse, error) {
-	c := f.cluster
-	n, err := c.discovery.responsible(ctx)
-	if err != nil {
-		return nil, err
-	}
-	q := updateRequest(nil, SafeDowngrade, true, c.options.Settings.RequestTimeout)
-	return query[*kmsg.UpdateFeaturesResponse](ctx, c, n, q)
 }

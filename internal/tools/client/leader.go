@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/health"
@@ -43,47 +46,42 @@ func (d *discovery) responsible(ctx context.Context) (Node, error) {
 	if server != nil || !isListed {
 		leader.member.MayBeAtTunnel = false
 	}
-	if server != nil && server.Config != nil {
+	if server != nil && server.Config != nil && !d.search.isDynamic.Load() {
 		entry, isVoter := server.Config.VoterAddress(leader.ID)
 		if isVoter && entry != leader.Address {
-			return d.reachListedVoter(ctx, leader, entry)
+			return d.reachListedVoter(ctx, leader, leader.at(entry))
 		}
 	}
 	return d.reach(ctx, leader)
 }
 
 // reachListedVoter connects to a leader whose entry in controller.quorum.voters is not its advertised address. The
-// entry applies only while the quorum is static, and may stay in the file afterwards.
-func (d *discovery) reachListedVoter(ctx context.Context, leader Node, entry string) (Node, error) {
-	isDynamic, isKnown := d.askQuorumKind(ctx, leader.at(entry), leader)
-	if isDynamic {
-		return d.reach(ctx, leader)
-	}
-	listed, err := d.reach(ctx, leader.at(entry))
-	if err == nil && !isKnown {
-		err = pendingf("%v does not describe the quorum", listed)
-	}
-	return listed, err
-}
-
-// askQuorumKind asks the leader at each of its addresses, first briefly, so that a silent one costs little. The result
-// holds for the whole command.
-func (d *discovery) askQuorumKind(ctx context.Context, addresses ...Node) (isDynamic, isKnown bool) {
-	if known := d.search.isDynamic.Load(); known != nil {
-		return *known, true
-	}
-	for _, limit := range []time.Duration{slowAfter, nodeTimeout} {
-		for _, n := range addresses {
+// entry applies only while the quorum is static, and may stay in the file afterwards. So the leader must describe the
+// quorum at one of the two. The first round is brief, so that a silent address costs little.
+func (d *discovery) reachListedVoter(ctx context.Context, advertised, listed Node) (Node, error) {
+	var describeErr error
+	for _, limit := range []time.Duration{slowAfter, d.remaining() / 3} {
+		describeErr = nil
+		for _, n := range []Node{listed, advertised} {
 			limited, cancel := context.WithTimeout(ctx, limit)
 			q, err := send(limited, d, n, idempotentRequest, describeQuorum)
 			cancel()
-			if err == nil {
-				d.search.isDynamic.Store(new(q.Dynamic()))
-				return q.Dynamic(), true
+			switch {
+			case err != nil:
+				describeErr = errors.Join(describeErr, err)
+			case q.Dynamic():
+				d.search.isDynamic.Store(true)
+				return d.reach(ctx, advertised)
+			default:
+				return d.reach(ctx, listed)
 			}
 		}
+		if !errors.Is(describeErr, context.DeadlineExceeded) {
+			break
+		}
 	}
-	return false, false
+	listed, err := d.reach(ctx, listed)
+	return listed, cmp.Or(err, problem.All(describeErr)[0])
 }
 
 // reach connects to the active controller. If that fails, no change has been sent.
@@ -102,7 +100,7 @@ func (d *discovery) reach(ctx context.Context, leader Node) (Node, error) {
 
 // leaderSearch is what the clients of one command know from their search for the leader.
 type leaderSearch struct {
-	isDynamic atomic.Pointer[bool] // nil: not known
+	isDynamic atomic.Bool // the quorum was seen to be dynamic, which cannot be undone
 
 	// These are for a leader that no controller lists.
 	since       atomic.Pointer[time.Time] // when a controller first listed no leader
@@ -142,32 +140,20 @@ func (d *discovery) askForLeader(ctx context.Context, n Node) (id int32, _ raft.
 		endpoint, found := d.endpointOf(q, n)
 		return q.LeaderID, endpoint, found
 	}
-	if !remote.IsPartitionRefusal(err) {
+	if !remote.IsPartitionRefusal(err) || d.search.fetchDenied.Load() {
 		return 0, raft.Endpoint{}, false
 	}
-	followed, follows := d.followedBy(ctx, n)
-	if !follows {
-		return 0, raft.Endpoint{}, false
-	}
-	id = int32(followed.LeaderID)
-	q, err = d.connections.of(n.other(id, followed.Endpoint.Address())).DescribeQuorum(ctx)
-	return id, followed.Endpoint, err == nil && q.LeaderID == id
-}
-
-// followedBy returns the leader that a controller names in its response to a Fetch.
-func (d *discovery) followedBy(ctx context.Context, n Node) (_ raft.LeaderView, follows bool) {
-	if d.search.fetchDenied.Load() {
-		return raft.LeaderView{}, false
-	}
-	probed, err := d.connections.of(n).Probe(ctx, rendezvous.Status{}, nil)
+	probed, _ := d.connections.of(n).Probe(ctx, rendezvous.Status{}, nil) // a follower names its leader in the response
 	r := probed.Running
-	if err != nil || r == nil {
-		return raft.LeaderView{}, false
-	}
-	if r.Code == raft.Code(kerr.ClusterAuthorizationFailed.Code) {
+	if r != nil && r.Code == raft.Code(kerr.ClusterAuthorizationFailed.Code) {
 		d.search.fetchDenied.Store(true)
 	}
-	return r.LeaderView, namesEpoch(r) && r.LeaderID != raft.None && r.Endpoint.Host != ""
+	if r == nil || r.Endpoint.Host == "" {
+		return 0, raft.Endpoint{}, false
+	}
+	id = int32(r.LeaderID)
+	q, err = d.connections.of(n.other(id, r.Endpoint.Address())).DescribeQuorum(ctx)
+	return id, r.Endpoint, err == nil && q.LeaderID == id
 }
 
 // endpointOf returns the leader's endpoint for the listener on which it was asked. DescribeQuorum does not name that

@@ -62,14 +62,6 @@ func (d Downgrade) Prepare(ctx context.Context, c *Cluster) (before, levels []fe
 	return present.Levels, levels, nil
 }
 
-// WaitForFiles waits until every node has rewritten its files, if the downgrade may have dropped the cluster id.
-func (d Downgrade) WaitForFiles(ctx context.Context, c *Cluster) error {
-	if !mayDropClusterID(d.Levels) {
-		return nil
-	}
-	return c.Features().WaitDowngraded(ctx)
-}
-
 // errNoAssignment is what Kafka's tool prints if no node responds.
 //
 //lint:ignore ST1005 it is Kafka's sentence

@@ -20,12 +20,8 @@ import (
 // because it may lead to another node.
 type Connection struct {
 	clusterID atomic.Pointer[string] // needs no further check; nil: none
-	isNode    sync.Map               // a bool for each node id that was checked
-}
-
-func (c *Connection) hasShownCluster(id string) bool {
-	shown := c.clusterID.Load()
-	return shown != nil && *shown == id
+	nodeID    atomic.Pointer[int32]  // nil: none
+	notNodes  sync.Map               // the set of the node ids that it has not confirmed
 }
 
 var (
@@ -56,7 +52,8 @@ func (c *Client) checkMember(ctx context.Context) (*Connection, error) {
 		return nil, err
 	}
 	connection := c.Connection()
-	if m.ClusterID != "" && !connection.hasShownCluster(m.ClusterID) {
+	shown := connection.clusterID.Load()
+	if m.ClusterID != "" && (shown == nil || *shown != m.ClusterID) {
 		err = plain.checkCluster(ctx, m, endpointType)
 	}
 	if err == nil && m.IsAtTunnel {
@@ -152,22 +149,20 @@ func IsOtherCluster(err error) bool {
 	return isFailure && f.Cause == OtherCluster
 }
 
-// checkNode returns an error unless the node shows that it has the node id of m. It asks once on each connection,
-// because Kafka logs each refusal. A node that has become the leader can still show its id.
+// checkNode returns an error unless the node shows that it has the node id of m. It asks once for each connection and
+// id, because Kafka logs each refusal. A node that has become the leader can still show its id.
 func (c *Client) checkNode(ctx context.Context, m Member, t EndpointType) error {
 	connection := c.Connection()
-	isNode, isChecked := connection.isNode.Load(m.ID)
-	if isNode == true {
-		return nil
+	_, hasRefused := connection.notNodes.Load(m.ID)
+	if connection.nodeID.Load() == nil && (!hasRefused || m.Leads) {
+		shows, err := c.askNodeID(ctx, m, t)
+		if shows {
+			connection.nodeID.Store(&m.ID)
+		} else if err == nil {
+			connection.notNodes.Store(m.ID, true)
+		}
 	}
-	if isChecked && !m.Leads {
-		return errOtherNode
-	}
-	shows, err := c.askNodeID(ctx, m, t)
-	if err == nil {
-		connection.isNode.Store(m.ID, shows)
-	}
-	if !shows {
+	if shown := connection.nodeID.Load(); shown == nil || *shown != m.ID {
 		return errOtherNode
 	}
 	return nil

@@ -135,17 +135,17 @@ func TestLocateAtTunnel(t *testing.T) {
 			ownMember.NamedBy: clientOf(t, own),
 			ownMember.Address: clientOf(t, &testBroker{clusterID: "other", nodeID: "2"}),
 		}
-		for _, id := range []int32{2, 1, 2, 1} {
+		for _, id := range []int32{2, 2, 1, 1, 3} {
 			m := ownMember
 			m.ID = id
 			m.MayBeAtTunnel = true
 			m, err := Locate(t.Context(), m, func(address string) *Client { return clients[address] })
-			if m.IsAtTunnel != (id == 1) || IsOtherCluster(err) != (id == 2) {
+			if m.IsAtTunnel != (id == 1) || IsOtherCluster(err) != (id != 1) {
 				t.Errorf("broker %d is at %s: %v", id, m.Route(), err)
 			}
 		}
 		if asked := own.count(kmsg.DescribeConfigs); asked != 2 {
-			t.Errorf("the tunnel was asked %d times for two brokers", asked)
+			t.Errorf("the tunnel was asked %d times, not once for broker 2 and once for broker 1", asked)
 		}
 	})
 }
