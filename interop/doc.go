@@ -28,17 +28,18 @@
 //
 // # The harness
 //
-// All scenarios build on these files:
+// The name of a test file in this directory begins with support_ if, and only if, the file has no test. TestMain does
+// not count as one. All scenarios build on these files:
 //
-//	kafka_test.go           TestMain, which fetches the jars and builds the programs
-//	node_test.go            writes a node's server.properties, and formats the node
-//	host_test.go            runs Kafka's tools and ours
-//	process_test.go         starts, awaits and stops a process
-//	callback_test.go        runs a script that stops and starts the test's servers
-//	start_host_test.go      runs nodes with Kafka or with kstorage, and waits for their quorum
+//	support_kafka_test.go       TestMain, which fetches the jars and builds the programs
+//	support_node_test.go        writes a node's server.properties, and formats the node
+//	support_host_test.go        runs Kafka's tools and ours
+//	support_process_test.go     starts, awaits and stops a process
+//	support_callback_test.go    runs a script that stops and starts the test's servers
+//	support_start_host_test.go  runs nodes with Kafka or with kstorage, and waits for their quorum
 //
-// Each other file without a test serves a few scenarios. Most share a prefix with them, as outage_cluster_test.go does
-// with outage_test.go. The others run a third party's server (kdc, samba, keycloak), stand in for one (sidecar,
+// Each other support file serves a few scenarios. Most are named after them, as support_outage_cluster_test.go is after
+// outage_test.go. The others run a third party's server (kdc, samba, keycloak), stand in for one (sidecar,
 // simulated_broker), disturb a cluster (churn, leader_changes), or compare the tools (trial, deliberate, dump).
 //
 // # A new scenario

@@ -21,12 +21,12 @@ import (
 // checkpointInterval is a fifth of Kafka's default, so that a short run sees many checkpoints.
 const checkpointInterval = time.Second
 
-// proofsName is the file of a frozen state that has the proofs of churn. The directories of the nodes are beside it.
+// proofsName is the file of a crash image that has the proofs of churn. The directories of the nodes are beside it.
 const proofsName = "proofs.json"
 
-// frozenNodes configures three combined nodes with two disks each below dir. The voters are static, so that a copy of
-// their files can run at other addresses.
-func frozenNodes(t *testing.T, dir string, extra ...string) (nodes []*node) {
+// crashImageNodes configures three combined nodes with two disks each below dir. The voters are static, so that a copy
+// of their files can run at other addresses.
+func crashImageNodes(t *testing.T, dir string, extra ...string) (nodes []*node) {
 	t.Helper()
 	settings := slices.Concat([]string{
 		fmt.Sprintf("replica.high.watermark.checkpoint.interval.ms=%d", checkpointInterval.Milliseconds()),
@@ -46,12 +46,12 @@ func frozenNodes(t *testing.T, dir string, extra ...string) (nodes []*node) {
 	return nodes
 }
 
-// captureStates runs a cluster under churn, and copies its files count times, into dir/000, dir/001 and so on.
-func captureStates(t *testing.T, r *release, dir string, count int) {
+// captureImages runs a cluster under churn, and copies its files count times, into dir/000, dir/001 and so on.
+func captureImages(t *testing.T, r *release, dir string, count int) {
 	t.Helper()
 	// A frozen node must not count as failed, because churn does not repeat a request.
-	nodes := frozenNodes(t, t.TempDir(), "controller.quorum.fetch.timeout.ms=60000", "broker.session.timeout.ms=60000",
-		"controller.quorum.request.timeout.ms=30000")
+	nodes := crashImageNodes(t, t.TempDir(), "controller.quorum.fetch.timeout.ms=60000",
+		"broker.session.timeout.ms=60000", "controller.quorum.request.timeout.ms=30000")
 	for _, n := range nodes {
 		byKstorage.format(t, n, "--kafka-version", r.version)
 	}
@@ -65,7 +65,7 @@ func captureStates(t *testing.T, r *release, dir string, count int) {
 		// A change takes milliseconds or tenths of a second to reach the disks, depending on its kind and on the load.
 		time.Sleep(rand.N(4 * time.Millisecond << rand.N(8)))
 		thaw := freezeServers(t, servers)
-		saveState(t, filepath.Join(dir, fmt.Sprintf("%03d", i)), nodes, changes.currentProofs())
+		saveImage(t, filepath.Join(dir, fmt.Sprintf("%03d", i)), nodes, changes.currentProofs())
 		thaw()
 	}
 	stop()
@@ -97,18 +97,18 @@ func freezeServers(t *testing.T, servers []*server) (thaw func()) {
 	}
 }
 
-func saveState(t *testing.T, state string, nodes []*node, known proofs) {
+func saveImage(t *testing.T, image string, nodes []*node, known proofs) {
 	t.Helper()
 	var dirs []string
 	for _, n := range nodes {
 		dirs = append(dirs, n.dir())
 	}
-	copyInto(t, state, dirs...)
+	copyInto(t, image, dirs...)
 	text, err := json.Marshal(known)
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, filepath.Join(state, proofsName), string(text))
+	writeFile(t, filepath.Join(image, proofsName), string(text))
 }
 
 // copyInto copies directories with the times of their files, and with the holes of Kafka's preallocated indexes.

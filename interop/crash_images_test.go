@@ -19,29 +19,29 @@ import (
 	"kstorage/metaprops"
 )
 
-var keptStates = flag.String("frozen-states", "",
-	"a directory that keeps the states of TestFrozenNodes; if it has states, the test judges those again")
+var keptImages = flag.String("crash-images", "",
+	"a directory that keeps the images of TestCrashImages; if it has images, the test judges those again")
 
-var sweptStates = flag.Int("swept-states", 300, "how many states of each release the sweep of TestFrozenNodes has")
+var sweptImages = flag.Int("swept-images", 300, "how many images of each release the sweep of TestCrashImages has")
 
-// TestFrozenNodes gives `format --auto` the files that a crash of all nodes leaves while topics change. Each node must
+// TestCrashImages gives `format --auto` the files that a crash of all nodes leaves while topics change. Each node must
 // pass while no other node runs, and must wait once it has lost a replica. Both still hold after a failed start.
-func TestFrozenNodes(t *testing.T) {
+func TestCrashImages(t *testing.T) {
 	t.Parallel()
 	count, restarts := 20, 1
 	if sweep.Enabled(t) {
-		count, restarts = *sweptStates, 5
+		count, restarts = *sweptImages, 5
 	}
 	for name, r := range map[string]*release{"newest": lab.kafka, "3.9": kafka39(t)} {
 		t.Run(name, func(t *testing.T) {
-			states := frozenStates(t, r, count)
-			t.Run("auto", func(t *testing.T) { judgeStates(t, states) })
-			t.Run("failed start", func(t *testing.T) { states[0].failToStart(t, r) })
+			images := crashImages(t, r, count)
+			t.Run("auto", func(t *testing.T) { judgeImages(t, images) })
+			t.Run("failed start", func(t *testing.T) { images[0].failToStart(t, r) })
 			t.Run("Kafka", func(t *testing.T) {
-				states = slices.DeleteFunc(states, func(s frozenState) bool { return s.hasDuplicate(t) })
-				// A state that lacks listed partitions is the closest to one that has lost them.
-				slices.SortStableFunc(states, func(a, b frozenState) int { return b.absent - a.absent })
-				for _, s := range states[:restarts] {
+				images = slices.DeleteFunc(images, func(s crashImage) bool { return s.hasDuplicate(t) })
+				// An image that lacks listed partitions is the closest to one that has lost them.
+				slices.SortStableFunc(images, func(a, b crashImage) int { return b.absent - a.absent })
+				for _, s := range images[:restarts] {
 					t.Run(filepath.Base(s.dir), func(t *testing.T) { s.restart(t, r) })
 				}
 			})
@@ -49,24 +49,24 @@ func TestFrozenNodes(t *testing.T) {
 	}
 }
 
-// frozenState is a copy of the files of all nodes, which no test changes.
-type frozenState struct {
+// crashImage is a copy of the files of all nodes, which no test changes.
+type crashImage struct {
 	dir    string
 	proofs proofs
 	absent int // the partitions that a node's checkpoints list, and that it has no directory for
 }
 
-func frozenStates(t *testing.T, r *release, count int) (states []frozenState) {
+func crashImages(t *testing.T, r *release, count int) (images []crashImage) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), r.version)
-	if *keptStates != "" {
-		dir = filepath.Join(*keptStates, r.version)
+	if *keptImages != "" {
+		dir = filepath.Join(*keptImages, r.version)
 	}
 	if _, err := os.Stat(dir); err != nil {
-		captureStates(t, r, dir, count)
+		captureImages(t, r, dir, count)
 	}
 	for i := range count {
-		s := frozenState{dir: filepath.Join(dir, fmt.Sprintf("%03d", i))}
+		s := crashImage{dir: filepath.Join(dir, fmt.Sprintf("%03d", i))}
 		if err := json.Unmarshal([]byte(readFile(t, filepath.Join(s.dir, proofsName))), &s.proofs); err != nil {
 			t.Fatal(err)
 		}
@@ -78,14 +78,14 @@ func frozenStates(t *testing.T, r *release, count int) (states []frozenState) {
 				}
 			}
 		}
-		states = append(states, s)
+		images = append(images, s)
 	}
-	return states
+	return images
 }
 
-func judgeStates(t *testing.T, states []frozenState) {
+func judgeImages(t *testing.T, images []crashImage) {
 	var absent, deleted, emptied, deletedLater int
-	for _, s := range states {
+	for _, s := range images {
 		absent += s.absent
 		t.Run(filepath.Base(s.dir), func(t *testing.T) {
 			defer s.keepIfFailed(t)
@@ -108,39 +108,39 @@ func judgeStates(t *testing.T, states []frozenState) {
 			}
 		})
 	}
-	t.Logf("%d states lack %d listed partitions; the test has deleted %d partitions and emptied %d disks",
-		len(states), absent, deleted, emptied)
+	t.Logf("%d images lack %d listed partitions; the test has deleted %d partitions and emptied %d disks",
+		len(images), absent, deleted, emptied)
 	t.Logf("after a failed start, it has deleted %d partitions", deletedLater)
 	if deleted == 0 || deletedLater == 0 {
 		t.Error("no checkpoint lists a partition under its current topic")
 	}
 }
 
-// keepIfFailed saves the files of a state that has failed, because no later run freezes the nodes at the same moment.
-func (s frozenState) keepIfFailed(t *testing.T) {
+// keepIfFailed saves the files of an image that has failed, because no later run freezes the nodes at the same moment.
+func (s crashImage) keepIfFailed(t *testing.T) {
 	t.Helper()
 	if !t.Failed() {
 		return
 	}
-	dir, err := os.MkdirTemp("", "frozen-state-")
+	dir, err := os.MkdirTemp("", "crash-image-")
 	if err != nil {
 		t.Fatal(err)
 	}
 	copyInto(t, dir, s.dir)
-	t.Logf("the files of the state are in %s", dir)
+	t.Logf("the files of the image are in %s", dir)
 }
 
-// copyNodes returns nodes with a copy of the state's files, and with new addresses.
-func (s frozenState) copyNodes(t *testing.T, settings ...string) []*node {
+// copyNodes returns nodes with a copy of the image's files, and with new addresses.
+func (s crashImage) copyNodes(t *testing.T, settings ...string) []*node {
 	t.Helper()
 	dir := t.TempDir()
 	copyInto(t, dir, glob(t, s.dir, "node*")...)
-	return frozenNodes(t, dir, settings...)
+	return crashImageNodes(t, dir, settings...)
 }
 
 // hasDuplicate reports whether a node was frozen between the two renames that end a move to its other disk. Both disks
 // then have the partition under its name, and Kafka itself refuses to start.
-func (s frozenState) hasDuplicate(t *testing.T) bool {
+func (s crashImage) hasDuplicate(t *testing.T) bool {
 	t.Helper()
 	for _, nodeDir := range glob(t, s.dir, "node*") {
 		seen := map[string]bool{}
@@ -155,14 +155,14 @@ func (s frozenState) hasDuplicate(t *testing.T) bool {
 	return false
 }
 
-func (s frozenState) restart(t *testing.T, r *release) {
+func (s crashImage) restart(t *testing.T, r *release) {
 	// A broker can register only when its former session has expired.
 	nodes := s.copyNodes(t, noElections, "broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=500")
 	startAll(t, autoKafka(r), nodes...)
 }
 
 // provenPartitions returns the replicated partitions of a node that a checkpoint lists under their current topic.
-func (s frozenState) provenPartitions(t *testing.T, n *node) (proven []string) {
+func (s crashImage) provenPartitions(t *testing.T, n *node) (proven []string) {
 	t.Helper()
 	listed := checkpointedOffsets(t, n.dirs)
 	for partition, reported := range replicatedPartitions(t, n) {

@@ -13,15 +13,15 @@ import (
 	"kstorage/interop/sweep"
 )
 
-// futureLog is what the metadata log of a future Kafka has, in addition to an unknown level and an unknown feature.
-type futureLog struct {
+// newerLog is what the metadata log of a newer Kafka has, in addition to an unknown level and an unknown feature.
+type newerLog struct {
 	widerRecord string // the type of record that has one more plain field
 	newVersion  bool   // of that record
 	newType     bool   // another record has an unknown type
 }
 
 // kafka returns the newest Kafka with one replaced class, which makes it write such a log.
-func (f futureLog) kafka(t *testing.T) *release {
+func (f newerLog) kafka(t *testing.T) *release {
 	t.Helper()
 	classes := t.TempDir()
 	compile := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", classes, "-cp", lab.kafka.jars,
@@ -37,12 +37,12 @@ func (f futureLog) kafka(t *testing.T) *release {
 	return &release{version: "of the future", jars: jars, archive: lab.kafka.archive}
 }
 
-// TestFutureKafka leaves `format --auto` in the start line of a cluster whose Kafka is newer than kstorage.
-func TestFutureKafka(t *testing.T) {
+// TestNewerKafka leaves `format --auto` in the start line of a cluster whose Kafka is newer than kstorage.
+func TestNewerKafka(t *testing.T) {
 	t.Parallel()
-	t.Run("type and field", futureLog{widerRecord: "PARTITION_CHANGE_RECORD", newVersion: true, newType: true}.test)
+	t.Run("type and field", newerLog{widerRecord: "PARTITION_CHANGE_RECORD", newVersion: true, newType: true}.test)
 	// Without the unknown type, the field alone must make a broker with an empty disk wait.
-	for name, f := range map[string]futureLog{
+	for name, f := range map[string]newerLog{
 		"field of a change":       {widerRecord: "PARTITION_CHANGE_RECORD", newVersion: true},
 		"field in an old version": {widerRecord: "PARTITION_CHANGE_RECORD"},
 		"field of a partition":    {widerRecord: "PARTITION_RECORD", newVersion: true},
@@ -54,17 +54,17 @@ func TestFutureKafka(t *testing.T) {
 	}
 }
 
-func (f futureLog) test(t *testing.T) {
-	future := f.kafka(t)
+func (f newerLog) test(t *testing.T) {
+	newer := f.kafka(t)
 	dir := t.TempDir()
-	line := autoKafka(future)
+	line := autoKafka(newer)
 	controller := quorumOf(t, dir, 1)[0]
 	last := newNode(t, dir, 2, "broker", []string{"d1", "d2"}).write(t, bootstrapServers(controller))
 	other := newNode(t, dir, 3, "broker", []string{"d1"}).write(t, bootstrapServers(controller))
 	byKafka.format(t, controller, "--standalone")
 	byKafka.format(t, last)
 	byKafka.format(t, other)
-	servers := startAll(t, engine{start: future.start}, controller, last, other)
+	servers := startAll(t, engine{start: newer.start}, controller, last, other)
 	c := &brokerCluster{admin: []string{"--bootstrap-server", other.brokerAddress()}}
 	c.create(t, "orders", "--replica-assignment 3:2,3:2") // one partition on each disk
 	produce(t, other, "orders")
@@ -92,7 +92,7 @@ func (f futureLog) test(t *testing.T) {
 }
 
 // checkDump checks that the log of a node is also unknown to the present Kafka.
-func (f futureLog) checkDump(t *testing.T, n *node) {
+func (f newerLog) checkDump(t *testing.T, n *node) {
 	t.Helper()
 	dump := kafkaTool(t, dumpTool, "--cluster-metadata-decoder", "--files", firstSegment(n))
 	dump.require(t, 0, `"featureLevel":99`)

@@ -17,7 +17,7 @@ const (
 	noRecoveryPoints   = "0\n0\n"
 )
 
-// imitateFailedStart spares each node of each state a JVM. failToStart checks that Kafka does the same.
+// imitateFailedStart spares each node of each image a JVM. failToStart checks that Kafka does the same.
 func imitateFailedStart(t *testing.T, n *node) {
 	t.Helper()
 	for _, dir := range n.dirs {
@@ -26,7 +26,7 @@ func imitateFailedStart(t *testing.T, n *node) {
 }
 
 // failToStart starts one node without its quorum, until Kafka gives up.
-func (s frozenState) failToStart(t *testing.T, r *release) {
+func (s crashImage) failToStart(t *testing.T, r *release) {
 	n := s.copyNodes(t, "initial.broker.registration.timeout.ms=1000")[0]
 	before := map[string]time.Time{}
 	for _, dir := range n.dirs {
@@ -56,7 +56,7 @@ func highWatermarksTime(t *testing.T, dir string) time.Time {
 }
 
 // judgeAfterFailedStart returns the number of partitions whose loss it has tried.
-func (s frozenState) judgeAfterFailedStart(t *testing.T, n *node) (deleted int) {
+func (s crashImage) judgeAfterFailedStart(t *testing.T, n *node) (deleted int) {
 	t.Helper()
 	if r := autoAlone(t, n); r.exit != 0 {
 		t.Errorf("node %d has only failed to start, but does not pass: %v", n.id, r)
