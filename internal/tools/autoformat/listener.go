@@ -1,13 +1,13 @@
 package autoformat
 
 import (
-	"net"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/scram"
 	"kstorage/internal/security"
 	"kstorage/internal/tools/listener"
@@ -25,13 +25,7 @@ func (m *host) mustListen() bool {
 	if m.Format.StaticVoters && len(m.peers()) == 0 {
 		return false
 	}
-	return slices.ContainsFunc(m.voters, func(address string) bool { return !isLiteralLoopback(address) })
-}
-
-// isLiteralLoopback reports whether the host of host:port is "localhost" or a loopback address. It resolves no names.
-func isLiteralLoopback(address string) bool {
-	host, _, _ := net.SplitHostPort(address)
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
+	return slices.ContainsFunc(m.voters, func(address string) bool { return !addressing.IsLoopback(address) })
 }
 
 // listen starts the listener if the node needs one, and sets m.listenUntil.

@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/base/hostport"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/wire"
 )
 
@@ -175,7 +176,7 @@ func (c *addressCheck) fixOwnEntries(own []string) []string {
 		listeners = append(listeners, l.Name+"://"+address)
 	}
 	changeListener := "set advertised.listeners=" + strings.Join(listeners, ",")
-	if isLiteralLoopback(own[0]) { // nodes on other machines could not reach that address
+	if addressing.IsLoopback(own[0]) { // nodes on other machines could not reach that address
 		return []string{cause + changeList, "or, if all nodes are on this machine, " + changeListener}
 	}
 	return []string{cause + changeListener}
@@ -185,7 +186,7 @@ func (c *addressCheck) fixOwnEntries(own []string) []string {
 func (c *addressCheck) loopbackCause(v addressView) string {
 	mapped := func(host string) string {
 		isElsewhere := func(address string) bool {
-			return !isLiteralLoopback(address) && !strings.EqualFold(hostOf(address), host)
+			return !addressing.IsLoopback(address) && !strings.EqualFold(hostOf(address), host)
 		}
 		if !v.resolvesOnlyTo(host, netip.Addr.IsLoopback) || !slices.ContainsFunc(c.peers(), isElsewhere) {
 			return ""
@@ -194,7 +195,7 @@ func (c *addressCheck) loopbackCause(v addressView) string {
 		return fmt.Sprintf("%s, which resolves to the loopback address %v (see /etc/hosts)", host, ips[0])
 	}
 	bound := c.boundListener()
-	isName := !isLiteralLoopback(net.JoinHostPort(bound.Host, "0"))
+	isName := !addressing.IsLoopback(net.JoinHostPort(bound.Host, "0"))
 	cause := mapped(bound.Host)
 	if isName && cause != "" {
 		return fmt.Sprintf("no other machine reaches this node, because it listens on %s; in listeners, write %s://:%d",

@@ -12,6 +12,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/config"
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
@@ -193,6 +194,6 @@ func (n *formattedNode) lists(v raft.Voter) bool {
 func isAddressOf(e raft.Endpoint, address string) bool {
 	host, port, _ := net.SplitHostPort(address)
 	sameHost := strings.HasPrefix(strings.ToLower(e.Host)+".", host+".")
-	bothLocal := isLiteralLoopback(address) && isLiteralLoopback(e.Address())
+	bothLocal := addressing.IsLoopback(address) && addressing.IsLoopback(e.Address())
 	return port == fmt.Sprint(e.Port) && (sameHost || bothLocal)
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
@@ -95,7 +96,7 @@ func samePort(a, b string) bool {
 func (s *surveyor) probeWithoutCredentials(ctx context.Context, voter Node) (health.Outcome, string) {
 	// A secured listener logs a request for its cluster id as a failed authentication, or as a denial. That is worth it
 	// only where another cluster is likely.
-	mayBeOtherCluster := voter.mayBeTunnel() && health.IsMachineLocal(voter.Address)
+	mayBeOtherCluster := voter.mayBeTunnel() && addressing.IsLoopback(voter.Address)
 	if !mayBeOtherCluster {
 		voter.member = nil
 	}

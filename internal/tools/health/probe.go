@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
+
+	"kstorage/internal/config/addressing"
 )
 
 // Probe is the attempt to connect to a voter at an address that it advertises. A voter fetches over a connection that
@@ -119,27 +120,13 @@ func (v *View) pointsAtLeader(follower Probe) bool {
 		}
 		_, leaderPort, _ := net.SplitHostPort(leader.Address)
 		// If the leader has a loopback address too, the whole cluster runs on one machine.
-		isLeadersLocalPort := IsLocalhost(follower.Address) && port == leaderPort && !IsMachineLocal(leader.Address)
+		isLeadersLocalPort := addressing.IsLocalhost(follower.Address) && port == leaderPort &&
+			!addressing.IsLoopback(leader.Address)
 		if leader.Address == follower.Address || isLeadersLocalPort {
 			return true
 		}
 	}
 	return false
-}
-
-// IsLocalhost reports whether the host of host:port is a usual name or address for "this machine". That includes
-// 127.0.1.1, to which Debian resolves the machine's own name. Other loopback addresses do not count, because operators
-// choose them on purpose, for several nodes on one machine.
-func IsLocalhost(address string) bool {
-	host, _, _ := net.SplitHostPort(address)
-	return slices.Contains([]string{"localhost", "127.0.0.1", "127.0.1.1", "::1"}, strings.ToLower(host))
-}
-
-// IsMachineLocal reports whether other machines cannot reach host:port. Unlike IsLocalhost, it counts every loopback
-// address.
-func IsMachineLocal(address string) bool {
-	host, _, _ := net.SplitHostPort(address)
-	return IsLocalhost(address) || net.ParseIP(host).IsLoopback()
 }
 
 // probeWarnings says what the probes could not check, and names the voters that may be unreachable.

@@ -8,8 +8,8 @@ import (
 
 	"kstorage/internal/base/nss"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/wire"
-	"kstorage/internal/tools/health"
 )
 
 // Member is a node at an address that its cluster has named. On this machine, that address may lead to another cluster:
@@ -40,7 +40,7 @@ func (m Member) Route() string {
 // nss-myhostname resolves. Kafka resolves that name, but a static program cannot.
 func (m Member) OnThisMachine(err error) (address string, is bool) {
 	gap := nss.Find(err)
-	if gap == nil || !gap.LeadsHere() || !health.IsMachineLocal(m.NamedBy) {
+	if gap == nil || !gap.LeadsHere() || !addressing.IsLoopback(m.NamedBy) {
 		return "", false
 	}
 	host, _, _ := net.SplitHostPort(m.NamedBy)
@@ -108,7 +108,7 @@ func (e *AddressError) Error() string { return e.Text }
 // LocalhostLeader explains why a leader cannot be reached, if it advertises localhost and the controller that names it
 // was asked at another address. Otherwise it returns nil. The addresses are host:port. The caller sets What.
 func LocalhostLeader(leaderID int32, advertised, askedAt string) *problem.Problem {
-	if !health.IsLocalhost(advertised) || health.IsLocalhost(askedAt) {
+	if !addressing.IsLocalhost(advertised) || addressing.IsLocalhost(askedAt) {
 		return nil
 	}
 	cause := &AddressError{fmt.Sprintf("node %d leads, but advertises %s, where this machine does not reach it",
