@@ -17,6 +17,7 @@ type cluster struct {
 	queue   []*packet // in the order of sending
 	cuts    [][2]NodeID
 	refuses [][2]NodeID // from, to
+	drops   []Endpoint  // what is sent there is lost
 	nextID  RequestID
 	mayDie  bool // the test expects a Fatal
 	verbose bool // also shows Fetches that bring nothing
@@ -288,6 +289,9 @@ func (cl *cluster) carryOut(n *testNode, e Effect) {
 }
 
 func (cl *cluster) sendPacket(n *testNode, e Send) {
+	if slices.Contains(cl.drops, e.To.Endpoint) {
+		return
+	}
 	var to NodeID
 	fmt.Sscanf(e.To.Endpoint.Host, "n%d", &to)
 	p := &packet{from: n.id, to: to, id: e.ID, request: e.Request}

@@ -81,7 +81,7 @@ func (f *follower) deadline(c *Core) Millis {
 	if c.canCampaign() {
 		at = min(at, f.fetchDeadline, f.earlyAt)
 	}
-	return at
+	return min(at, f.entryProbeAt(c))
 }
 
 func (f *follower) poll(c *Core) {
@@ -97,6 +97,12 @@ func (f *follower) poll(c *Core) {
 			return
 		}
 	}
+	f.sendNext(c)
+	f.probeEntry(c)
+}
+
+// sendNext sends the next request to the leader, or else a Fetch to a bootstrap server, if one is due.
+func (f *follower) sendNext(c *Core) {
 	leader := c.state.leaderID
 	var r Request
 	if f.updateAt <= c.now && c.ready(leader) {
@@ -211,6 +217,9 @@ func (c *Core) handleFetchResponse(o outgoing, r *FetchResponse) {
 		c.handleClaimedResponse(o, r)
 		return
 	}
+	if o.to == c.entryProbeID() && (r.Code != NoError || r.Partition != NoError) {
+		return // the entry may be the wrong address, so its errors say nothing about the leader
+	}
 	if !c.checkLineage(o, r) {
 		return
 	}
@@ -229,7 +238,7 @@ func (c *Core) handleFetchResponse(o outgoing, r *FetchResponse) {
 		}
 		return
 	}
-	f.route.served(c, o.at)
+	f.route.served(c, o)
 	c.requests.forgetFetches()
 	var err error
 	switch {

@@ -48,11 +48,11 @@ func (r *requestManager) ready(to NodeID, now Millis) bool {
 		!slices.ContainsFunc(r.backoffs, func(b backoff) bool { return b.to == to && b.until > now })
 }
 
-// fetching reports whether a Fetch or FetchSnapshot is in flight. There is at most one to a bootstrap server and one to
-// the leader.
+// fetching reports whether a Fetch or FetchSnapshot is in flight. There is at most one to a bootstrap server, one to
+// the leader, and that of probeEntry.
 func (r *requestManager) fetching() bool { return slices.ContainsFunc(r.inFlight, outgoing.fetches) }
 
-// forgetFetches forgets all Fetches in flight. When one of two has its response, the other's response would apply to an
+// forgetFetches forgets all Fetches in flight. When one has its response, the response to another would apply to an
 // old state of the log, or bring an old high watermark.
 func (r *requestManager) forgetFetches() {
 	r.inFlight = slices.DeleteFunc(r.inFlight, outgoing.fetches)

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -14,8 +16,20 @@ import (
 // routeAddress is where a node of these tests listens.
 func routeAddress(id int) string { return fmt.Sprintf("127.0.0.%d:9093", id) }
 
+// routeDial connects through the network, which drops the packets to the hosts in the domain dropped.test.
+func routeDial(network *memnet.Network) func(context.Context, string) (net.Conn, error) {
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		if strings.Contains(address, ".dropped.test:") {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		return network.Dial(ctx, address)
+	}
+}
+
 func startStaticVoter(t *testing.T, network *memnet.Network, id int, advertised, voters string) *securedController {
-	c := &securedController{t: t, dir: t.TempDir(), address: routeAddress(id), network: network, dial: network.Dial}
+	c := &securedController{t: t, dir: t.TempDir(), address: routeAddress(id), network: network}
+	c.dial = routeDial(network)
 	c.protocol = "PLAINTEXT"
 	c.own = strings.Join([]string{
 		fmt.Sprint("node.id=", id), "log.dirs=" + c.dir + "/data", "controller.quorum.voters=" + voters,
@@ -37,6 +51,10 @@ func TestRouteInStaticQuorum(t *testing.T) {
 		"all voters advertise unknown names": {
 			"1@127.0.0.1:9093,2@127.0.0.2:9093,3@127.0.0.3:9093", []string{"a.test:9093", "b.test:9093", "c.test:9093"},
 		},
+		"all advertised addresses drop packets": {
+			"1@127.0.0.1:9093,2@127.0.0.2:9093,3@127.0.0.3:9093",
+			[]string{"a.dropped.test:9093", "b.dropped.test:9093", "c.dropped.test:9093"},
+		},
 		"the advertised address leads to the follower": {
 			"1@127.0.0.1:9093,2@127.0.0.2:9093", []string{routeAddress(2), routeAddress(1)},
 		},
@@ -53,6 +71,11 @@ func TestRouteInStaticQuorum(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				if epoch := voters[0].views.Load().Leader.Epoch; epoch > 10 { // a few elections may have no winner
 					t.Fatalf("no leader lasts: the epoch is %d", epoch)
+				}
+				leader := voters[0].views.Load().Leader
+				time.Sleep(10 * time.Second)
+				if later := voters[0].views.Load().Leader; later != leader {
+					t.Fatalf("the leader changes from %+v to %+v", leader, later)
 				}
 				for _, c := range voters {
 					c.await("the registrations", func() bool { return len(c.views.Load().Image.Controllers()) == len(voters) })
