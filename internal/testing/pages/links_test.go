@@ -16,7 +16,10 @@ var (
 	dropped = regexp.MustCompile(`[^a-z0-9 _-]`)
 
 	// pageName matches the path of a page in code, and the heading if it is quoted before the path.
-	pageName = regexp.MustCompile(`(?:\\?"([^"\\\n]+)\\?" in )?\b(docs/[\w-]+\.md)(#[\w-]+)?`)
+	pageName = regexp.MustCompile(`(?:\\?"([^"\\\n]+)\\?" in )?\b(docs/[\w-]+\.md|COMPAT\.md)(#[\w-]+)?`)
+
+	// seam matches the joint of two string literals, which may split a heading, or part it from its page.
+	seam = regexp.MustCompile("[\"`] ?\\+\\s*[\"`]")
 )
 
 func TestLinks(t *testing.T) { checkLinks(t, root) }
@@ -63,8 +66,12 @@ func TestNamedPages(t *testing.T) {
 			if err != nil || d.IsDir() || dir != "examples" && filepath.Ext(file) != ".go" {
 				return err
 			}
-			for line := range strings.Lines(read(t, file)) {
-				if strings.Contains(line, "docs/") { // much faster than the pattern
+			text := read(t, file)
+			if !strings.Contains(text, ".md") { // much faster than the patterns
+				return nil
+			}
+			for line := range strings.Lines(seam.ReplaceAllString(text, "")) {
+				if strings.Contains(line, ".md") {
 					checkNamedPages(t, file, line)
 				}
 			}
