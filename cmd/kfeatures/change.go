@@ -34,8 +34,9 @@ func (s *session) upgradeCommand(cluster *cli.ClusterOptions) *urfave.Command {
 	return &urfave.Command{
 		Name:  upgrade,
 		Usage: "Raise feature levels.",
-		UsageText: "kfeatures --bootstrap-server ADDRESSES upgrade --release-version RELEASE\n" +
-			"kfeatures --bootstrap-server ADDRESSES upgrade --latest [--at-least RELEASE]",
+		UsageText: "kfeatures --config FILE upgrade --latest [--at-least RELEASE] [--wait]\n" +
+			"kfeatures --bootstrap-server ADDRESSES upgrade --feature FEATURE=LEVEL\n" +
+			"kfeatures --bootstrap-server ADDRESSES upgrade --release-version RELEASE",
 		Flags: append(s.levelFlags(o, "raise"),
 			s.Switch(&o.latest, urfave.BoolFlag{Name: optionLatest, Category: own,
 				Usage: "Upgrade to the newest Kafka release that every registered node supports. The command plan " +
@@ -55,15 +56,16 @@ In scripts and CI, end a roll with kstorage status --partitions --wait, and then
 --latest raises metadata.version, and each feature that has a higher default in the new release. It does not
 change kraft.version, or features that you have disabled. It enables eligible leader replicas only if it can
 see that this lowers min.insync.replicas on no broker. Without --at-least, its exit code is also 0 if a node
-blocks the upgrade.
+blocks the upgrade: it warns, and goes to the newest release that all nodes support.
 
 --release-version sets all levels of a release, as Kafka's tool does. That makes a static quorum dynamic, and
 can lower min.insync.replicas. Below metadata.version 3.7-IV0, it can stop standby controllers that run an older
 release. The command only warns of these effects, so try it with --dry-run first.
 
 With --wait or --timeout, the command waits while only voters block the upgrade, unless it sees that one of
-them runs its old release. With --at-least, it waits only for the voters that block that release. Without --wait
-and --timeout, an upgrade to named levels waits up to 10s for a voter that the leader has not heard from yet.
+them runs its old release. Through a broker, it cannot see that for a standby controller. With --at-least, it
+waits only for the voters that block that release. Without --wait and --timeout, an upgrade to named levels
+waits up to 10s for a voter that the leader has not heard from yet.
 
 The upgrade to %s commits the cluster id to the metadata log, as a ClusterIdRecord. New nodes then learn
 the id, and need no format.
@@ -72,9 +74,9 @@ Apache Kafka cannot join a cluster at that level, so --latest never chooses it. 
 Kafka 4.4 or newer join.
 
 Example:
-  kfeatures --bootstrap-server localhost:9092 upgrade --release-version 4.4 --dry-run
   kfeatures --config server.properties upgrade --latest --at-least 4.4 --wait --timeout 10m
   kfeatures --bootstrap-controller localhost:9093 upgrade --latest
+  kfeatures --bootstrap-server localhost:9092 upgrade --release-version 4.4 --dry-run
   kfeatures --config server.properties upgrade --release-version 4.4-KIP1262`,
 			features.KIP1262),
 		Action: func(ctx *urfave.Context) error { return s.update(ctx.Context, o) },
@@ -142,8 +144,8 @@ func (s *session) dryRunFlag(o *changeOptions) urfave.Flag {
 
 func (s *session) waitFlag(o *changeOptions) urfave.Flag {
 	return s.Switch(&o.wait, urfave.BoolFlag{Name: optionWait, Category: own,
-		Usage: "Wait until every broker reports the new levels. With --bootstrap-controller or --config, wait " +
-			"for the controllers instead: for all voters, and for the other controllers that are up."})
+		Usage: "Wait until every unfenced broker reports the new levels. With --bootstrap-controller or --config, " +
+			"wait for the controllers instead: for all voters, and for the other controllers that are up."})
 }
 
 func (s *session) unsafeFlag(o *changeOptions) urfave.Flag {

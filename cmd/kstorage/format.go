@@ -112,10 +112,7 @@ kstorage format %[1]s --no-initial-controllers [OPTIONS]`, s.fileUsage()),
 			s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun, Category: own,
 				Usage: "Check everything and print what would be done, but change nothing."}),
 		),
-		Description: `With --auto, you run the same command on every node, before every start. The command
-writes files for the Kafka release that it finds on the machine.
-
-` + optionalID +
+		Description: optionalID +
 			`Without --auto or --cluster-id-from-quorum, the files need Apache Kafka 4.4 or newer, even if you
 choose an older metadata.version. For an older server, pass --kafka-version and --cluster-id. If kstorage is
 in the bin directory of a Kafka distribution, it writes files for that release.
@@ -124,7 +121,10 @@ For Kafka 4.4, a controller's first voters, feature levels and users go into one
 The command removes an old bootstrap.checkpoint from the directories that it formats.
 
 Example:
-  kstorage format --auto server.properties && kafka-server-start.sh server.properties` + exampleWithoutID + `
+  # Run this line on every node, before every start. --auto creates or joins a
+  # cluster if the node is empty, and finds the ids and the release of Kafka:
+  kstorage format --auto server.properties && kafka-server-start.sh server.properties
+  # Or format each node once:` + exampleWithoutID + `
   kstorage format --config server.properties --cluster-id "$(kstorage random-uuid)" --standalone
   kstorage format -c server.properties -t "$(kstorage random-uuid)" -s --kafka-version 4.0.1
   kstorage format -c server.properties -t XcZZOzUqS4yHOjhMQB6JLQ --initial-controllers ` +

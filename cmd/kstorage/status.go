@@ -68,7 +68,7 @@ With --can-stop, the exit code is 0 only if a majority of caught-up voters remai
 its partitions keeps a leader and min.insync.replicas. A node that is down already can stop. Some partitions
 cannot spare a replica, because they have only one, or no more than min.insync.replicas. They go offline or
 refuse acks=all while the node is down. If their other replicas are in sync, they only cause a warning.
-docs/upgrade.md lists what the command cannot see.
+docs/monitoring.md lists what the command cannot see.
 
 If the cluster has no leader, pass the addresses of the controllers. The command then shows the state of each
 one, and says whether you should start nodes or run recover.
