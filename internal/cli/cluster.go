@@ -135,7 +135,14 @@ func (s *Session) Cluster(o *ClusterOptions, version string) (*client.Cluster, e
 	if err != nil {
 		return nil, err
 	}
-	return s.ClusterOfNode(o, version, conf)
+	options, err := s.nodeOptions(o, version, conf)
+	if err != nil {
+		return nil, err
+	}
+	if o.UsesNodeAddresses() {
+		return client.NewClusterOfNode(options, conf), nil
+	}
+	return client.NewCluster(options), nil
 }
 
 // ClusterAtAddresses returns the cluster at the addresses of the options. It ignores a node's configuration.
@@ -157,9 +164,19 @@ func (s *Session) ClusterAtAddresses(o *ClusterOptions, version string) (*client
 	return client.NewCluster(options), nil
 }
 
-// ClusterOfNode returns the cluster of a node, which it reaches as the node reaches its controllers. The argument
-// --bootstrap-controller replaces the addresses, and --command-config the settings for TLS and SASL.
+// ClusterOfNode returns the cluster that a node is to join, at the addresses where it looks for the leader. Unlike
+// Cluster, it does not ask the node itself, which may be a quorum of its own. The caller compares the cluster ids.
 func (s *Session) ClusterOfNode(o *ClusterOptions, version string, conf *config.Config) (*client.Cluster, error) {
+	options, err := s.nodeOptions(o, version, conf)
+	if err != nil {
+		return nil, err
+	}
+	return client.NewCluster(options), nil
+}
+
+// nodeOptions returns how a node reaches its controllers. The argument --bootstrap-controller replaces the addresses,
+// and --command-config the settings for TLS and SASL.
+func (s *Session) nodeOptions(o *ClusterOptions, version string, conf *config.Config) (client.Options, error) {
 	options := client.Options{
 		Bootstrap:   remote.ControllerAddresses(conf),
 		Controllers: true,
@@ -184,10 +201,8 @@ func (s *Session) ClusterOfNode(o *ClusterOptions, version string, conf *config.
 		options.Settings.Security, securityErr = remote.NodeSecurity(conf)
 		s.WarnAll(remote.CertificateWarnings(conf, options.Settings.Security))
 	}
-	if err := errors.Join(addressErr, securityErr, s.complete(o, version, &options)); err != nil {
-		return nil, err
-	}
-	return client.NewCluster(options), nil
+	err := errors.Join(addressErr, securityErr, s.complete(o, version, &options))
+	return options, err
 }
 
 // complete adds what does not depend on the source of the addresses.

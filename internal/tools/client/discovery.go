@@ -30,6 +30,7 @@ type discovery struct {
 	clusterID string   // as the node at that address reports it
 	accepted  bool     // a node has accepted the credentials of this client
 	search    *leaderSearch
+	own       ownCluster
 
 	needsQuorum bool // the command describes the quorum, so find passes over the brokers that use ZooKeeper
 }
@@ -51,7 +52,11 @@ func (d *discovery) find(ctx context.Context) (Node, error) {
 func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, error) {
 	var errs []error
 	var unknownUser error // of the first node that may only lack the user
+	hangs := false        // a node has accepted the connection, but has not responded in time
 	for i, address := range d.bootstrap {
+		if hangs && d.own.isUnchecked(address) { // a slow controller is no reason to risk another cluster
+			continue
+		}
 		// A node that hangs must leave time for the others.
 		share := d.remaining() / time.Duration(len(d.bootstrap)-i)
 		n, err := d.describeAnyIP(ctx, address, limit, share)
@@ -64,6 +69,13 @@ func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, 
 		}
 		if errors.As(err, new(*problem.Problem)) { // the node is of the wrong kind
 			return Node{}, err
+		}
+		if other, isForeign := errors.AsType[foreignClusterError](err); isForeign {
+			errs = append(errs, d.own.explain(address, other))
+			continue
+		}
+		if remote.Classify(err).Cause == remote.TimedOut {
+			hangs = true
 		}
 		failed := d.explain(n, err)
 		if d.mayLackUser(err) {
@@ -133,6 +145,9 @@ func (d *discovery) describeAnyIP(ctx context.Context, address string, each, tot
 		limited, cancel := context.WithTimeout(ctx, min(each, total/time.Duration(count)))
 		n, err = d.describe(limited, address)
 		cancel()
+		if err == nil {
+			err = d.own.admit(n)
+		}
 		if err == nil {
 			break
 		}

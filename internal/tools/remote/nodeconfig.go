@@ -11,8 +11,20 @@ import (
 )
 
 // ControllerAddresses returns the addresses at which a node looks for its controllers.
-func ControllerAddresses(conf *config.Config) (addresses []string) {
-	for _, a := range conf.Controllers() {
+func ControllerAddresses(conf *config.Config) []string { return dialable(conf.Controllers()) }
+
+// VoterAddresses returns the addresses in controller.quorum.voters.
+func VoterAddresses(conf *config.Config) []string {
+	var entries []config.Address
+	for _, v := range conf.QuorumVoters {
+		entries = append(entries, v.Address)
+	}
+	return dialable(entries)
+}
+
+// dialable returns each address once, as host:port and in order.
+func dialable(configured []config.Address) (addresses []string) {
+	for _, a := range configured {
 		addresses = append(addresses, hostport.Join(cmp.Or(a.Host, "localhost"), a.Port))
 	}
 	slices.Sort(addresses)

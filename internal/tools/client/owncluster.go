@@ -1,0 +1,123 @@
+package client
+
+import (
+	"fmt"
+	"slices"
+
+	"kstorage/internal/base/hostport"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/internal/config/addressing"
+	"kstorage/internal/tools/remote"
+	"kstorage/metaprops"
+)
+
+// This file keeps a command that has a node's configuration in the cluster of that node. A second cluster on a machine
+// often keeps Kafka's shipped controller.quorum.bootstrap.servers, which leads to the first one.
+
+// ownCluster is what shows the cluster of a node. The zero value accepts any cluster.
+type ownCluster struct {
+	id       string // "": not known
+	source   string // the file, or the address, that has shown id
+	setting  string // has the bootstrap addresses
+	fallback string // the shipped list, if other addresses are asked first
+}
+
+// NewClusterOfNode is NewCluster for the cluster to which a node belongs. It takes Options.Bootstrap from the node's
+// configuration, and passes over the addresses whose cluster id is not that in the node's meta.properties.
+func NewClusterOfNode(o Options, conf *config.Config) *Cluster {
+	own := ownCluster{setting: "controller.quorum.bootstrap.servers"}
+	if len(conf.BootstrapServers) == 0 {
+		own.setting = "controller.quorum.voters"
+	}
+	own.id, own.source = storedClusterID(conf)
+	o.Bootstrap, own.fallback = addressesOfNode(conf)
+	c := NewCluster(o)
+	c.discovery.own = own
+	if own.fallback != "" { // it is not in Options.Bootstrap, so no survey warns of it
+		c.discovery.bootstrap = slices.Concat(o.Bootstrap, []string{own.fallback})
+	}
+	return c
+}
+
+// addressesOfNode returns the bootstrap addresses for a node's cluster. The fallback is asked after them, or is "".
+func addressesOfNode(conf *config.Config) (addresses []string, fallback string) {
+	list := remote.ControllerAddresses(conf)
+	if !conf.IsController || !addressing.IsShippedList(list) {
+		return list, ""
+	}
+	addresses = remote.VoterAddresses(conf)
+	if len(addresses) == 0 {
+		addresses = []string{ownController(conf)}
+	}
+	for _, address := range addresses {
+		if addressing.Same(address, addressing.Shipped) {
+			return addresses, ""
+		}
+	}
+	return addresses, list[0] // the node may be about to join the controller that is there
+}
+
+// ownController returns the address of the node itself.
+func ownController(conf *config.Config) string {
+	first := func(listeners []config.Listener) string {
+		for _, l := range listeners {
+			if l.Name == conf.ControllerListener() {
+				return hostport.Join(l.Host, l.Port)
+			}
+		}
+		return addressing.Shipped
+	}
+	return addressing.OwnController(first(conf.AdvertisedControllerListeners), first(conf.Listeners))
+}
+
+// storedClusterID returns the cluster id of a node, and the file that has it. Both are "" if no readable file has one.
+// A file with another node id does not count: the configuration may have been copied from another machine.
+func storedClusterID(conf *config.Config) (id, file string) {
+	// One directory at a time, so that a data disk that hangs does not stop the command.
+	for _, path := range append([]string{conf.MetadataLogDir}, conf.LogDirs...) {
+		dir := metaprops.Load([]string{path}, "", nil).Dirs[0]
+		isOwn := dir.State == metaprops.Formatted && dir.Properties.NodeID == conf.NodeID
+		if isOwn && dir.Properties.ClusterID != "" {
+			return dir.Properties.ClusterID, dir.File()
+		}
+	}
+	return "", ""
+}
+
+// foreignClusterError is the id of a cluster that is not the node's.
+type foreignClusterError string
+
+func (e foreignClusterError) Error() string { return "it belongs to the cluster " + string(e) }
+
+// admit returns a foreignClusterError if n, at a bootstrap address, has described another cluster. Without a stored id,
+// the node's own controllers show it, so that a later attempt does not go on in the cluster at the fallback.
+func (o *ownCluster) admit(n Node) error {
+	id := n.cluster.ClusterID
+	isOwnController := o.fallback != "" && n.Address != o.fallback
+	if o.id == "" && isOwnController {
+		o.id = id
+		o.source = n.Address
+	}
+	if o.id == "" || id == "" || id == o.id {
+		return nil
+	}
+	return foreignClusterError(id)
+}
+
+// isUnchecked reports whether an address is the fallback, and nothing would show that it leads to another cluster.
+func (o *ownCluster) isUnchecked(address string) bool { return address == o.fallback && o.id == "" }
+
+// explain returns the problem for a bootstrap address that leads to another cluster.
+func (o *ownCluster) explain(address string, other foreignClusterError) *problem.Problem {
+	fix := "list the controllers of the node's cluster in " + o.setting
+	if address == o.fallback {
+		fix = "start the controllers of the node's cluster, or list those that run in " + o.setting
+	}
+	return &problem.Problem{
+		What:  fmt.Sprintf("%s belongs to the cluster %s, which is not the node's cluster", address, string(other)),
+		Where: fmt.Sprintf("%s has the cluster id %s", o.source, o.id),
+		Fix: fmt.Sprintf("%s\nonly if the command is meant for the cluster %s, add --bootstrap-controller %s",
+			fix, string(other), address),
+	}
+}
