@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,8 +40,9 @@ func (f Features) Wait(ctx context.Context, levels []features.Level) (Reported, 
 		return w.Reported, nil
 	}
 	if errors.As(err, new(behindError)) {
-		setFix(err, "start the nodes that do not report the levels, or check their logs and advertised.listeners; "+
-			fixWaitLonger)
+		fix := "start the nodes that do not report the levels, or check their logs and advertised.listeners; " +
+			fixWaitLonger
+		setFix(err, fix+w.hintAtEntries)
 	}
 	return Reported{}, err
 }
@@ -56,6 +59,8 @@ type levelWait struct {
 	cluster  *Cluster
 	levels   []features.Level
 	listing  *listingCheck
+
+	hintAtEntries string // a further line of advice, or ""
 }
 
 func (w *levelWait) attempt(ctx context.Context) error {
@@ -110,7 +115,7 @@ func (w *levelWait) checkControllers(ctx context.Context) error {
 		_, votes := q.Voter(n.ID)
 		return votes
 	})
-	if err := w.check(ctx, voters); err != nil {
+	if err := w.check(ctx, w.routeVoters(q, voters)); err != nil {
 		w.cluster.discovery.keepFound()
 		return err
 	}
@@ -129,7 +134,40 @@ func (w *levelWait) checkControllers(ctx context.Context) error {
 	w.Nodes = slices.DeleteFunc(w.Nodes, func(n Node) bool {
 		return slices.ContainsFunc(gone, func(g Node) bool { return g.ID == n.ID })
 	})
+	for i, n := range up { // not among those that are gone, whose addresses may have been taken over
+		up[i] = n.routeAmong(w.Nodes, nil, nil)
+	}
 	return w.check(ctx, up)
+}
+
+// routeVoters returns the voters at the addresses at which to ask them.
+func (w *levelWait) routeVoters(q *health.Quorum, voters []Node) (routed []Node) {
+	entries := staticEntries(q)
+	bootstrap := w.cluster.options.Bootstrap
+	allEntries := slices.Sorted(maps.Values(entries))
+	w.hintAtEntries = ""
+	for _, n := range voters {
+		chosen := n.routeAmong(voters, entries, bootstrap)
+		routed = append(routed, chosen)
+		entryWouldHelp := chosen.member.MustShowID && !n.routeAmong(voters, entries, allEntries).member.MustShowID
+		if entryWouldHelp {
+			w.hintAtEntries = "\nthe advertised addresses do not tell the voters apart, so pass those of " +
+				"controller.quorum.voters: --bootstrap-controller " + strings.Join(allEntries, ",")
+		}
+	}
+	return routed
+}
+
+// staticEntries returns the leader's controller.quorum.voters by id. It is empty for a dynamic quorum, and before Kafka
+// 3.9, where DescribeQuorum has no addresses.
+func staticEntries(q *health.Quorum) map[int32]string {
+	entries := map[int32]string{}
+	for _, v := range q.Voters {
+		if !q.Dynamic() && len(v.Endpoints) > 0 {
+			entries[v.NodeID] = v.Endpoints[0].Address()
+		}
+	}
+	return entries
 }
 
 // splitNodes returns the nodes that match, and the others.

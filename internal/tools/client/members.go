@@ -46,6 +46,10 @@ func (d *discovery) named(ctx context.Context, id int32) (Node, error) {
 // locate returns a node with the route at which it responds. That is the bootstrap address, if it is a tunnel to the
 // node. It is safe for concurrent use.
 func (d *discovery) locate(ctx context.Context, n Node) (Node, error) {
+	// A request for the active controller needs no such check, because any other controller refuses it.
+	if !n.routed && !n.active && n.isRegisteredController() {
+		n = n.routeAmong(n.members(), nil, nil)
+	}
 	member, err := remote.Locate(ctx, *n.member, d.connections.to)
 	n.member = &member
 	if remote.IsOtherCluster(err) { // the next attempt resolves the name again

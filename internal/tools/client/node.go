@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/hostport"
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/remote"
 )
@@ -22,6 +23,7 @@ type Node struct {
 	cluster *kmsg.DescribeClusterResponse // what this node, or the one that named it, said about the cluster
 	member  *remote.Member                // nil: the user has named the address, and not the cluster
 	active  bool                          // it is asked because it is the active controller
+	routed  bool                          // routeAmong has chosen its address
 }
 
 // nodeAt returns the node at a bootstrap address.
@@ -101,6 +103,30 @@ func (n Node) withLeader(id int32, at raft.Endpoint) Node {
 	cluster.ControllerID = id
 	cluster.Brokers = append(others, kmsg.DescribeClusterResponseBroker{NodeID: id, Host: at.Host, Port: int32(at.Port)})
 	n.cluster = &cluster
+	return n
+}
+
+// isRegisteredController reports whether n is a controller at the address that it has registered.
+func (n Node) isRegisteredController() bool {
+	listsControllers := remote.EndpointType(n.cluster.EndpointType) == remote.Controller
+	isSame := func(m Node) bool { return m.ID == n.ID && sameAddress(m, n) }
+	return listsControllers && slices.ContainsFunc(n.members(), isSame)
+}
+
+// routeAmong returns the controller n at an address where none of the other controllers can respond in its place.
+// entries has those of the static voters by id, and may be nil.
+func (n Node) routeAmong(controllers []Node, entries map[int32]string, bootstrap []string) Node {
+	registered := func(c Node) addressing.Registered {
+		return addressing.Registered{ID: c.ID, Advertised: c.Address, Entry: entries[c.ID]}
+	}
+	var all []addressing.Registered
+	for _, c := range controllers {
+		all = append(all, registered(c))
+	}
+	route := addressing.RouteTo(registered(n), all, bootstrap)
+	n = n.at(route.Address)
+	n.member.MustShowID = route.Ambiguous
+	n.routed = true
 	return n
 }
 

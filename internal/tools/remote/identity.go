@@ -26,7 +26,7 @@ type Connection struct {
 
 var (
 	errReconnected = &Failure{Cause: Disconnected, Reason: reasonClosed, Unsent: true, Err: wire.ErrDisconnected}
-	errOtherNode   = &Failure{Reason: "the connection leads to another node", Unsent: true}
+	errOtherNode   = &Failure{Reason: "the node there does not confirm that it has this id", Unsent: true}
 	errHidesID     = &Failure{Reason: "it does not show its cluster id, so it may belong to another cluster", Unsent: true}
 )
 
@@ -56,7 +56,7 @@ func (c *Client) checkMember(ctx context.Context) (*Connection, error) {
 	if m.ClusterID != "" && (shown == nil || *shown != m.ClusterID) {
 		err = plain.checkCluster(ctx, m, endpointType)
 	}
-	if err == nil && m.IsAtTunnel {
+	if err == nil && (m.IsAtTunnel || m.MustShowID) {
 		err = plain.checkNode(ctx, m, endpointType)
 	}
 	if err != nil {

@@ -24,6 +24,7 @@ type Member struct {
 	Leads         bool // the cluster names it as the active controller
 	MayBeAtTunnel bool // NamedBy is another address, which may lead to this very node, as a tunnel does
 	MayFetch      bool // the user has the CLUSTER_ACTION permission, and perhaps no other
+	MustShowID    bool // another node of the cluster may respond at Address
 
 	IsAtTunnel bool // Locate has found the node at NamedBy
 }
