@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/tools/rendezvous"
 )
 
@@ -159,7 +160,7 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 	case len(m.diagnosis.own) > 0:
 		fix = "if this node only joins, start the other controllers"
 	case m.Config.IsController && m.self == "" && m.required == "":
-		fix += "\nif this node is an initial voter, put its entry of the list into advertised.listeners"
+		fix += "\n" + m.fixNotListed()
 	case m.meeting.offersBootstrap(m.joinOnly, m.peers(), m.reports):
 		fix += "\n" + m.meeting.wayOut
 	case m.Config.IsController && !m.bootstraps(): // all controllers may be waiting like this one
@@ -176,6 +177,16 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 	}
 	p.Fix = strings.TrimSpace(strings.Join(slices.Concat(m.diagnosis.fixes, s.fixes, []string{fix}), "\n"))
 	return p
+}
+
+// fixNotListed is for a controller that does not find its advertised address in the list. If the list is still Kafka's,
+// the mistake is there: a node that advertised that address would not be reached at it, and Kafka would exit.
+func (m *host) fixNotListed() string {
+	if !addressing.IsShippedList(m.voters) {
+		return "if this node is an initial voter, put its entry of the list into advertised.listeners"
+	}
+	return fmt.Sprintf("for a new cluster with this node as its only controller, set %s=%s\n"+
+		"if the cluster has other controllers, list all controllers there", listKey, m.advertised())
 }
 
 // fixLeaderless is for formatted controllers without a leader.
