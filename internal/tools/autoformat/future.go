@@ -48,8 +48,9 @@ func (d directories) refuseBlockedFutures() error {
 	return &problem.Problem{
 		What:  "a partition is in the same log directory as its -future copy, so Kafka would exit at this start or the next",
 		Where: problem.Abbreviate(blocked, shown),
-		Fix: "if the partition is complete, and the broker has used it last, move the copy out of all log directories: " +
-			listToMove(blocked) + "\notherwise move the partition out of all log directories\n" +
+		Fix: "if another broker leads the partition, or if it is complete and this broker has used it last, " +
+			"move the copy out of all log directories: " + listToMove(blocked) + "\n" +
+			`otherwise see "If a partition is beside its -future copy" in docs/format-auto.md` + "\n" +
 			"keep what you move until you have checked the records, and run the command again",
 	}
 }
