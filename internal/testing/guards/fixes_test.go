@@ -35,7 +35,7 @@ func init() { // some fixes refer to the tables
 		newFix("change node.id", `node\.id`, onNode((*world).removeTwin)),
 		newFix("correct the list", `controller\.quorum\.(voters|bootstrap\.servers)`, onNode((*world).restoreList)),
 		newFix("start nodes", `start (the|these|this voter)|same command on all`, (*world).startNamedNodes),
-		newFix("start one broker", `if no broker runs, start one of the others`, (*world).startOneBroker),
+		newFix("start one broker", `start only one other broker`, (*world).startOneBroker),
 		newFix("name server", `check the host name`, onCluster((*world).repairNetwork)),
 		newFix("status", `quorum commits: kstorage status`, (*world).repairWhatStatusShows),
 		newFix("restore meta.properties", `restore meta\.properties`, onNode((*world).giveClusterID)),
@@ -172,10 +172,17 @@ func (w *world) startNamedNodes(r refusal) bool {
 	}))
 }
 
+func (w *world) otherBrokers(but *node) []*node {
+	return w.nodesWhere(func(n *node) bool { return n.broker && !n.extra && n != but })
+}
+
+// servesCurrent reports whether a broker runs, and has the current metadata.
+func (n *node) servesCurrent() bool { return n.serves && n.isCurrent() }
+
 // startOneBroker repairs a broker that elect can ask, and prefers one with records.
 func (w *world) startOneBroker(r refusal) bool {
-	others := w.nodesWhere(func(n *node) bool { return n.broker && !n.extra && n != r.node })
-	if slices.ContainsFunc(others, func(n *node) bool { return n.serves && n.isCurrent() }) {
+	others := w.otherBrokers(r.node)
+	if slices.ContainsFunc(others, (*node).servesCurrent) {
 		return false
 	}
 	withRecords := slices.DeleteFunc(slices.Clone(others), func(n *node) bool { return !w.hasRecords(n) })
@@ -243,6 +250,10 @@ func (w *world) moveLogAside(n *node) bool {
 }
 
 func (w *world) followPrintedPlan(r refusal) bool {
+	_, withoutBroker, offered := strings.Cut(r.text, "if no broker runs, do not start one yet")
+	if offered && !slices.ContainsFunc(w.otherBrokers(r.node), (*node).servesCurrent) {
+		return w.printedPlan(withoutBroker).follow()
+	}
 	return w.printedPlan(r.text).follow()
 }
 

@@ -14,11 +14,22 @@ import (
 const maxDeclared = 2000
 
 // fixEndangered returns the ways out for a fenced broker that could lead these replicas, which it has lost.
-func (n *joiningNode) fixEndangered(image *metadata.Image, endangered []replica) string {
+func (n *joiningNode) fixEndangered(view clusterView, endangered []replica) string {
 	return "check that the disk is mounted. If it is lost, follow the steps that this command prints before you start " +
-		"another broker:\n" + n.planCommand(image, endangered) +
-		"\nif no broker runs, start one of the others for that command. Warning: " + election.StartWarning +
+		"another broker:\n" + n.planCommand(view.metadata.Image, endangered) +
+		"\n" + n.fixNoBroker(view, endangered) +
 		"\nonly if no other replica has the data, give up the records of these partitions: " + n.acceptCommand()
+}
+
+// fixNoBroker says how to get the plan while all brokers are down. The order of their starts can decide which records
+// survive, so the plan comes first wherever a controller can give it.
+func (n *joiningNode) fixNoBroker(view clusterView, endangered []replica) string {
+	if !view.metadata.Image.MetadataVersion().SupportsControllerRegistration() {
+		return "below metadata.version 3.7-IV0, only brokers serve that command. If none runs, save the replicas, " +
+			"and then start only one other broker. Warning: " + election.StartWarning
+	}
+	command := election.Command(n.controllerAt(view.leader), n.declareLost(endangered))
+	return "if no broker runs, do not start one yet, but ask a controller:\n" + command.String()
 }
 
 // warnOfOfflinePartitions warns a broker that starts without its replicas of offline partitions. The controller does
@@ -36,16 +47,20 @@ func (n *joiningNode) warnOfOfflinePartitions(image *metadata.Image) {
 		"fenced, or with the steps that this command prints: %s", id, abbreviate(offline), n.planCommand(image, offline))
 }
 
-// planCommand returns the command that works out the elections. If the broker still has other replicas, the command
-// declares only the given ones lost.
+// planCommand returns the command that works out the elections through the brokers.
 func (n *joiningNode) planCommand(image *metadata.Image, missing []replica) string {
+	return election.PlanCommand(image, n.Config.BrokerListener, n.declareLost(missing), nil)
+}
+
+// declareLost returns the value of --lost-disks. If the broker still has other replicas, it names only the given ones.
+func (n *joiningNode) declareLost(missing []replica) election.Lost {
 	var lost election.Lost
 	if len(n.dirs.partitions()) == 0 && n.dirs.failedDisks() == 0 {
 		lost.AddBrokers(n.Config.NodeID)
-	} else {
-		for _, r := range missing[:min(len(missing), maxDeclared)] {
-			lost.AddReplica(n.Config.NodeID, r.topic, r.ID)
-		}
+		return lost
 	}
-	return election.PlanCommand(image, n.Config.BrokerListener, lost, nil)
+	for _, r := range missing[:min(len(missing), maxDeclared)] {
+		lost.AddReplica(n.Config.NodeID, r.topic, r.ID)
+	}
+	return lost
 }

@@ -70,8 +70,8 @@ func TestAdviceForHeldBroker(t *testing.T) {
 		{"the last leader runs", []metadata.Partition{ledByOne}, nil, elect + "\n"},
 		{"the last leader is the only other replica",
 			[]metadata.Partition{{Replicas: of(1, 3), ELR: of(3), LastKnownELR: of(1)}}, nil, elect + "\n"},
-		{"two other replicas", []metadata.Partition{ledByThree}, nil, election.StartWarning},
-		{"one other replica", []metadata.Partition{{Replicas: of(1, 3), ISR: of(3)}}, nil, election.StartWarning},
+		{"two other replicas", []metadata.Partition{ledByThree}, nil, elect + "\n"},
+		{"one other replica", []metadata.Partition{{Replicas: of(1, 3), ISR: of(3)}}, nil, elect + "\n"},
 		{"this broker has led one of them", []metadata.Partition{ledByOne, ledByThree}, nil, elect + "\n"},
 		{"this broker has kept one of them", []metadata.Partition{ledByThree, ledByThree, ledByThree},
 			[]string{"orders-1"}, strings.Replace(elect, "b:2", "b:2,b:3", 1) + ":orders:0:2\n"},
@@ -79,6 +79,37 @@ func TestAdviceForHeldBroker(t *testing.T) {
 		p := brokerThree(t, c.kept...).judgeReplicas(viewOf(offlineCluster(t, c.partitions...)))
 		if p == nil || !strings.Contains(p.Fix, c.want) || strings.Contains(p.Fix, "kafka-leader-election") {
 			t.Errorf("%s: got %#v, want %q", c.name, p, c.want)
+		}
+	}
+}
+
+func TestAdviceWhileNoBrokerRuns(t *testing.T) {
+	const ask = "if no broker runs, do not start one yet, but ask a controller:\n" +
+		"kstorage elect --bootstrap-controller n2:9093 "
+	const saveFirst = "below metadata.version 3.7-IV0, only brokers serve that command. If none runs, " +
+		"save the replicas, and then start only one other broker. Warning: " + election.StartWarning
+	for _, c := range []struct {
+		name     string
+		level    int16
+		protocol string // of the controllers
+		kept     []string
+		want     string
+	}{
+		{"3.7-IV0", 15, "PLAINTEXT", nil, ask + "--lost-disks 3"},
+		{"the controllers need credentials", 15, "SSL", nil, ask + "-c F --lost-disks 3"},
+		{"the broker has kept a partition", 15, "PLAINTEXT", []string{"orders-1"}, ask + "--lost-disks 3:orders:0"},
+		{"3.6-IV2", 14, "PLAINTEXT", nil, saveFirst},
+	} {
+		offline := metadata.Partition{Replicas: metadata.BrokersOf(1, 3), ISR: metadata.BrokersOf(3)}
+		image := offlineCluster(t, offline, offline)
+		must(t, image.Replay(&record.FeatureLevel{Name: "metadata.version", FeatureLevel: c.level}, image.Offset+1))
+		n := brokerThree(t, c.kept...)
+		n.Config.ControllerListenerNames = []string{"C"}
+		n.Config.Protocols = map[string]string{"C": c.protocol}
+		_, afterPlan, _ := strings.Cut(n.judgeReplicas(viewOf(image)).Fix, "--bootstrap-server")
+		_, advice, _ := strings.Cut(afterPlan, "\n")
+		if !strings.HasPrefix(advice, c.want+"\nonly if no other replica has the data") {
+			t.Errorf("%s: got %q, want %q", c.name, advice, c.want)
 		}
 	}
 }

@@ -92,7 +92,7 @@ func (n *joiningNode) judgeReplicas(view clusterView) *problem.Problem {
 	return &problem.Problem{
 		What:  fmt.Sprintf("other leaders: the empty broker %d could lead partitions and truncate their other replicas", id),
 		Where: abbreviate(endangered),
-		Fix:   n.doubtAbout(image, endangered) + n.fixEndangered(image, endangered),
+		Fix:   n.doubtAbout(image, endangered) + n.fixEndangered(view, endangered),
 	}
 }
 

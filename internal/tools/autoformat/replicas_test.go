@@ -161,7 +161,8 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 }
 
 func emptyBroker(id int32) *joiningNode {
-	return &joiningNode{node: &node{Options: Options{Config: &config.Config{NodeID: id}}}}
+	conf := &config.Config{NodeID: id, ControllerListenerNames: []string{"C"}}
+	return &joiningNode{node: &node{Options: Options{Config: conf}}}
 }
 
 // The advice to skip the guard must have all options that format needs on this node.
