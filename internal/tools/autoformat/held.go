@@ -116,7 +116,8 @@ func (d directories) withoutStaleLines(
 }
 
 // isStale reports whether a directory's line for a missing replica is of one that the broker has deleted itself. It
-// compares times, because an earlier deletion alone does not show which of the two replicas the line is of.
+// compares times, because an earlier deletion alone does not show which of the two replicas the line is of. It can
+// miss a loss if the topic was created again in the minute before the broker stopped, and a start has failed since.
 //
 // The table has the histories that it separates, in the order of its cases. "Replaced" stands for the records that take
 // the replica from the broker and give it one of the same name. "Line" is the last write of highWatermarksName.
