@@ -8,8 +8,10 @@ import (
 
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/format"
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
 	"kstorage/internal/tools/autoformat"
@@ -187,6 +189,7 @@ func (s *session) formatPlain(
 	if err != nil {
 		return err
 	}
+	s.WarnAll(conf.InitialVoterWarnings(addressesOf(plan.Voters)))
 	if unusedRelease != "" && (len(plan.Format) > 0 || hasZeroCheckpointLevels(conf)) {
 		s.Warn(unusedRelease)
 	}
@@ -204,6 +207,15 @@ func (s *session) formatPlain(
 	}
 	notice := versionNotice(plan, options)
 	return s.printFormatted(plan, join("\n", source, notice), s.formatResult(plan, notice, o.dryRun.On))
+}
+
+// addressesOf returns the first address of each voter, by node id.
+func addressesOf(voters []checkpoint.Voter) map[int32]string {
+	addresses := map[int32]string{}
+	for _, v := range voters {
+		addresses[v.NodeID] = hostport.Join(v.Endpoints[0].Host, v.Endpoints[0].Port)
+	}
+	return addresses
 }
 
 func (o *formatOptions) hasIDSource() bool {

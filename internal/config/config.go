@@ -274,8 +274,8 @@ var shownValue = regexp.MustCompile(`^\S+ is |"(?:[^"\\]|\\.)*"`)
 
 // conceal removes the values from text about key if it may show one that a config provider has read from a file. The
 // reference may name a file with a password by mistake.
-func (l *loader) conceal(key, text string) string {
-	if !slices.ContainsFunc(l.properties, func(p property) bool {
+func (c *Config) conceal(key, text string) string {
+	if !slices.ContainsFunc(c.properties, func(p property) bool {
 		return p.concealed && (p.Key == key || strings.Contains(text, p.Key))
 	}) {
 		return text

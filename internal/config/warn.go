@@ -41,6 +41,9 @@ func (l *loader) warn() {
 			l.warning(p.Key, fmt.Sprintf("%q is listed more than once", duplicates))
 		}
 	}
+	if key, text := l.addressMistake(l.Addresses()); key != "" {
+		l.warning(key, text)
+	}
 	const heartbeat, session = "broker.heartbeat.interval.ms", "broker.session.timeout.ms"
 	if l.usable(heartbeat, session) && l.number(heartbeat)*2 > l.number(session) {
 		l.warning(l.firstSet(heartbeat, session), fmt.Sprintf(
@@ -54,13 +57,16 @@ func (l *loader) warnOfTypo(key string) {
 	}
 }
 
-func (l *loader) warning(key, text string) {
-	p, _ := l.given(key)
-	place := l.place(p.Line)
+func (l *loader) warning(key, text string) { l.warnings = append(l.warnings, l.newWarning(key, text)) }
+
+// newWarning returns a warning about a setting, which begins with its place.
+func (c *Config) newWarning(key, text string) finding[string] {
+	p, _ := c.given(key)
+	place := c.place(p.Line)
 	if p.Line == 0 && p.from != "" {
 		place = p.from
 	}
-	l.warnings = append(l.warnings, finding[string]{p.Line, place + ": " + key + ": " + l.conceal(key, text)})
+	return finding[string]{p.Line, place + ": " + key + ": " + c.conceal(key, text)}
 }
 
 func (l *loader) warnOfPath(key, dir string) {
