@@ -140,6 +140,13 @@ func (r *Release) AcceptsMixedQuorums() bool {
 	return of40.Includes(r.DefaultVersion(false))
 }
 
+// ReturnsToStaticVoters reports whether a broker of the release asks the static voters again when the leader does not
+// respond at its advertised address. The releases up to 4.1 do (KAFKA-19354).
+func (r *Release) ReturnsToStaticVoters() bool {
+	const of41 MetadataVersion = 27 // 4.1-IV1
+	return of41.Includes(r.DefaultVersion(false))
+}
+
 // Supports reports whether servers of the release support a level, which may be unstable if unstable is true.
 func (r *Release) Supports(l Level, unstable bool) bool {
 	highest := r.features[l.Name]

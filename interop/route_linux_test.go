@@ -30,6 +30,7 @@ type routeCase struct {
 	entry      string // the leader's, in controller.quorum.voters of the joining nodes; "": the quorum is dynamic
 	bootstrap  string // their controller.quorum.bootstrap.servers, or ""
 	failsAt    string // the address at which Kafka's broker fails to register; "": it runs
+	warns      bool   // the broker runs, but cannot reach the advertised address
 	always     bool   // the case is not left to the sweep
 }
 
@@ -40,8 +41,8 @@ func TestRouteToLeader(t *testing.T) {
 	requireMachines(t)
 	for name, c := range map[string]routeCase{
 		"static/healthy":     {advertised: atLeaderIP, entry: atLeaderIP},
-		"static/localhost":   {advertised: atLocalhost, entry: atLeaderIP, always: true},
-		"static/local name":  {advertised: atLeaderName, entry: atLeaderIP},
+		"static/localhost":   {advertised: atLocalhost, entry: atLeaderIP, warns: true, always: true},
+		"static/local name":  {advertised: atLeaderName, entry: atLeaderIP, warns: true},
 		"static/balancer":    {advertised: atLeaderIP, entry: atBalancer},
 		"static/wrong entry": {advertised: atLeaderIP, entry: atClosedPort, bootstrap: atLeaderIP, failsAt: atClosedPort},
 		"dynamic/healthy":    {advertised: atLeaderIP, bootstrap: atLeaderIP},
@@ -150,6 +151,13 @@ func (c routeCase) requireVoters(t *testing.T, m machine, leader *node) {
 // check runs a command of a joining node. A refusal must name the address at which the server fails.
 func (c routeCase) check(t *testing.T, m machine, n *node, args ...string) {
 	t.Helper()
+	if c.warns {
+		r := m.kstorage(t, n, append(args, "--timeout", "2m")...)
+		if r.exit != 0 || !strings.Contains(r.stderr, "warning: node 1 leads, but advertises "+c.advertised) {
+			t.Errorf("want success with a warning: %s", r)
+		}
+		return
+	}
 	if c.runs() {
 		requireYes(t, m.kstorage(t, n, append(args, "--timeout", "2m")...))
 		return

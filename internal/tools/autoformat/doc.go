@@ -131,6 +131,7 @@
 //	waits    judgeJoin         the cluster has not committed its first records
 //	waits    judgeRollback     the cluster has never known this former ZooKeeper broker
 //	waits    judgeJoin         another node runs with this node.id
+//	waits    judgeRoute        a broker of the known release of Kafka cannot use the addresses of a static quorum
 //	waits    judgeVoterList    a voter without its log may not ask for the leader's voters
 //	waits    judgeVoterList    it has another static list than the leader
 //	waits    judgeOtherVoters  it rejoinsAfterLoss, and the other voters lack records
@@ -149,6 +150,8 @@
 //	warns    admit                    this user may not see whether the node.id is in use
 //	warns    warnOfSkipped            the leader's log has records of a newer Kafka
 //	warns    warnOfLayout             as above, by the leader's metadata
+//	warns    warnOfAddresses          a Kafka broker may fail at the addresses of a static quorum
+//	warns    warnOfAddresses          several static voters advertise one address
 //	warns    warnOfOtherDisk          likewise
 //	warns    warnOfOfflinePartitions  an unclean election could choose a replica that the broker has lost
 //

@@ -315,7 +315,7 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 	if time.Now().Before(m.nextJoin) || !r.HasLeader || r.ClusterID == "" {
 		return false, nil
 	}
-	read := m.joining.readAsServer(ctx, r)
+	read := m.joining.readWithRoute(ctx, r)
 	r.leader = read.leader.Address
 	view, err := m.joining.inspect(ctx, r, read)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/kraft/wire"
@@ -30,6 +31,8 @@ const watchPause = 50 * time.Millisecond
 type clusterView struct {
 	leader   string         // the address at which it responds
 	metadata *backup.Backup // the committed metadata; never nil
+
+	route *addressing.BrokerRoute // see leaderRead
 
 	skipped     metadata.Skipped // what metadata lacks
 	isNewBroker bool             // in spite of that, it shows that no broker has had this node's id
@@ -60,6 +63,7 @@ func (n *joiningNode) inspect(ctx context.Context, r report, read leaderRead) (c
 	leader := n.connectTo(read.leader)
 	defer leader.Close()
 	view := newClusterView(r, read.log, n.Config.NodeID)
+	view.route = read.route
 	if n.rejoinsAfterLoss() && !n.votesWithoutLog(view) {
 		return view, nil
 	}
@@ -176,6 +180,9 @@ func (n *joiningNode) judgeJoin(view clusterView) *problem.Problem {
 			Fix: "give this node a node.id of its own\n" +
 				fmt.Sprintf("if this machine replaces the other one, stop node %d there", id),
 		}
+	}
+	if p := n.judgeRoute(view); p != nil {
+		return p
 	}
 	if n.votesWithoutLog(view) {
 		if p := n.judgeVoterList(view); p != nil {

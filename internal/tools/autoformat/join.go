@@ -39,6 +39,7 @@ func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
 	if n.Config.IsBroker {
 		n.warnOfLayout(image.ViewOf(n.Config.NodeID))
 	}
+	n.warnOfAddresses(view)
 	n.warnOfOtherDisk(image.ViewOf(n.Config.NodeID))
 	if n.Config.IsBroker && !n.AcceptLostReplicas {
 		n.warnOfOfflinePartitions(image)

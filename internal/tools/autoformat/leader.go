@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/remote"
 )
@@ -14,6 +15,8 @@ type leaderRead struct {
 	log    metadata.Outline
 	err    error
 	fix    string // of err, if the leader has responded at its other address
+
+	route *addressing.BrokerRoute // nil unless a Kafka broker may join a static quorum
 }
 
 // showsDynamicQuorum reports whether the voters are in the log.

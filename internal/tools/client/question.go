@@ -78,7 +78,7 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 	verdict := Verdict{
 		Good:     status.Healthy && err == nil,
 		Status:   status,
-		Warnings: slices.Concat(status.Warnings, v.Unseen),
+		Warnings: slices.Concat(status.Warnings, v.Unseen, c.routeWarnings(ctx, v)),
 	}
 	// If an address belongs to another cluster, the partitions may be those of that cluster.
 	if q.Logs && !v.Partitions.IsUnknown() && v.Split() == nil {

@@ -1,0 +1,102 @@
+package addressing
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"kstorage/features"
+)
+
+// Responder is what a connection from the broker's machine finds at the leader's advertised address.
+type Responder int
+
+// The responders. The zero value has not been checked, and is no fault.
+const (
+	Unchecked  Responder = iota
+	Leader               // the leader itself
+	Follower             // another node of the cluster
+	NoNode               // the connection fails, or leads to no controller of the cluster
+	Unresolved           // the name does not resolve for a static program, although it may for Java
+)
+
+// BrokerRoute is how a node with the broker role would reach the leader of a static quorum.
+type BrokerRoute struct {
+	File       File
+	LeaderID   int32
+	Advertised string // by the leader
+	Responder  Responder
+}
+
+// NeedsResponder reports whether Fault depends on the responder at an advertised address. A voter that stays out of the
+// quorum is no matter of its broker, and the caller has reached the leader at its entry.
+func (r BrokerRoute) NeedsResponder() bool {
+	entry, isListed := r.File.Entries[r.LeaderID]
+	_, votes := r.File.Entries[r.File.NodeID]
+	return isListed && !votes && r.Advertised != "" && !Same(entry, r.Advertised)
+}
+
+// BrokerFault says why a Kafka broker does not run, or may not survive a change of the leader.
+type BrokerFault struct {
+	What, Fix string
+
+	stopsAll   bool // it stops a broker of every known release
+	stopsNewer bool // it stops a broker that does not return to the static voters
+}
+
+// Stops reports whether a broker of a release is known to exit or to hang.
+func (f *BrokerFault) Stops(release *features.Release) bool {
+	return f.stopsAll || (f.stopsNewer && !release.ReturnsToStaticVoters())
+}
+
+// Fault returns what is wrong with the route for a Kafka broker, or nil.
+func (r BrokerRoute) Fault() *BrokerFault {
+	if _, isListed := r.File.Entries[r.LeaderID]; !isListed {
+		return &BrokerFault{
+			What: fmt.Sprintf("the quorum is static, but this node has no entry for its leader, node %d, in "+
+				"controller.quorum.voters, so a Kafka broker cannot register", r.LeaderID),
+			Fix:      "copy the line controller.quorum.voters from a controller's configuration to this node's",
+			stopsAll: true,
+		}
+	}
+	if r.Responder == Unchecked || r.Responder == Leader {
+		return nil
+	}
+	fault := &BrokerFault{
+		What: fmt.Sprintf("node %d leads, but advertises %s, %s; a Kafka broker fetches the metadata at that address",
+			r.LeaderID, r.Advertised, r.Responder.clause()),
+		Fix: fmt.Sprintf("in advertised.listeners of node %d, give the controller listener an address that the brokers "+
+			"reach, such as %s, and restart that node", r.LeaderID, r.File.Entries[r.LeaderID]),
+	}
+	if len(r.File.Entries) == 1 { // the broker runs, at least until the leader restarts
+		return fault
+	}
+	fault.Fix += "; check the other voters too"
+	// A follower keeps the connection, so the broker never returns to its list.
+	fault.stopsNewer = r.Responder == Follower || (r.Responder == NoNode && !r.listMayReachLeader())
+	if fault.stopsNewer && r.Responder == NoNode {
+		fault.Fix += "\nor set controller.quorum.bootstrap.servers=" + strings.Join(addressesOf(r.File.Entries), ",") +
+			" on this node"
+	}
+	return fault
+}
+
+func (r Responder) clause() string {
+	switch r {
+	case Follower:
+		return "where this machine reaches another controller"
+	case Unresolved:
+		return "which this program cannot resolve"
+	}
+	return "where this machine does not reach it"
+}
+
+// listMayReachLeader reports whether the list has an address that is not known to be another voter's. The broker
+// returns to its list after each failed connection, and fetches there.
+func (r BrokerRoute) listMayReachLeader() bool {
+	leader := File{NodeID: r.LeaderID, Entries: r.File.Entries}
+	return slices.ContainsFunc(r.File.List, func(address string) bool {
+		_, isOtherVoter := leader.otherVoterAt(address)
+		return !isOtherVoter
+	})
+}

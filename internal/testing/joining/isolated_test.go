@@ -1,0 +1,3 @@
+package joining
+
+import _ "kstorage/internal/testing/isolated"
