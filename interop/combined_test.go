@@ -21,10 +21,10 @@ func TestCombinedToDynamicQuorum(t *testing.T) {
 	sweep.Only(t)
 	t.Parallel()
 	blocks := shellBlock.FindAllStringSubmatch(readFile(t, "../docs/dynamic-quorum.md"), -1)
-	if len(blocks) != 3 {
+	if len(blocks) != 4 {
 		t.Fatalf("the page has the commands %q", blocks)
 	}
-	showLevel, raiseLevel := blocks[0][1], blocks[1][1]
+	checkAddresses, raiseLevel, showLevel := blocks[0][1], blocks[1][1], blocks[3][1]
 	restart := strings.ReplaceAll(blocks[2][1], "systemctl restart kstorage", "systemctl restart kafka")
 
 	c := newCombinedCluster(t)
@@ -34,6 +34,7 @@ func TestCombinedToDynamicQuorum(t *testing.T) {
 	finish := c.startWithProducer(t)
 
 	c.paste(t, c.brokers[0], showLevel).require(t, 0, "level=0")
+	c.paste(t, c.brokers[0], checkAddresses).require(t, 0, "(?m)^Healthy: ")
 	c.paste(t, c.brokers[0], raiseLevel).require(t, 0, "kraft.version was upgraded to 1")
 	for _, n := range c.brokers {
 		c.paste(t, n, restart).require(t, 0, "(?m)^Healthy: ")

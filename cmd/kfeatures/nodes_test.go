@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,6 +38,7 @@ type realVoter struct {
 	id       int
 	dir      string
 	address  string
+	machine  string // "": all voters run on one machine
 	settings []string
 	starts   int
 	history  *nodetest.Log // of all starts
@@ -103,7 +106,7 @@ func (v *realVoter) start(fsys disk.FS) {
 	logs := io.MultiWriter(log, v.history)
 	options := node.Options{
 		Config: conf, FS: fsys, Random: rand.NewChaCha8([32]byte{byte(v.id), byte(v.starts)}), Now: time.Now,
-		Listen: v.quorum.network.Listen, Dial: v.quorum.network.Dial, LocalHostName: func() string { return "localhost" },
+		Listen: v.listen, Dial: v.dial, LocalHostName: func() string { return cmp.Or(v.machine, "localhost") },
 		Log: slog.New(slog.NewTextHandler(logs, nil)), Notify: func(string) {},
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -118,6 +121,24 @@ func (v *realVoter) start(fsys disk.FS) {
 		<-ended
 	}
 	t.Cleanup(v.stop)
+}
+
+// local returns the address in the network that an address has on the voter's machine.
+func (v *realVoter) local(address string) string {
+	host, port, _ := net.SplitHostPort(address)
+	switch host {
+	case "", "0.0.0.0", "localhost":
+		return net.JoinHostPort(cmp.Or(v.machine, "127.0.0.1"), port)
+	}
+	return address
+}
+
+func (v *realVoter) listen(address string) (net.Listener, error) {
+	return v.quorum.network.Listen(v.local(address))
+}
+
+func (v *realVoter) dial(ctx context.Context, address string) (net.Conn, error) {
+	return v.quorum.network.Dial(ctx, v.local(address))
 }
 
 // restart also gives the node the time to catch up and register.

@@ -51,7 +51,16 @@ func (f Features) ViewBeforeUpgrade(ctx context.Context, levels []features.Level
 		v.Unseen = []string{strings.ReplaceAll(err.Error(), "\n", "; ")}
 		return v, nil
 	}
+	addAdvertised(ctx, c, full, levels)
 	return full, nil
+}
+
+// addAdvertised adds the advertised addresses to a view, if one of the levels makes the quorum dynamic. A failure
+// leaves them unknown. Raise asks again before it sends that level.
+func addAdvertised(ctx context.Context, c *Cluster, v *health.View, levels []features.Level) {
+	if slices.ContainsFunc(levels, v.MakesDynamic) {
+		v.Advertised, _ = c.askAdvertised(ctx)
+	}
 }
 
 // Raise is what kfeatures upgrade is asked to do.
@@ -81,24 +90,29 @@ func (r Raise) newRelease(v *health.View) features.MetadataVersion {
 	return needed
 }
 
-// send judges kraft.version by the voter set, and does not send it to a leader that would accept it without effect.
+// send judges kraft.version by the voter set. It does not send that level if the leader would accept it without effect,
+// or if several voters advertise one address.
 func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome) {
 	i := slices.IndexFunc(r.Levels, v.MakesDynamic)
 	if i < 0 {
 		return f.update(ctx, r.Levels, Upgrade, r.ValidateOnly)
 	}
 	if why := v.StaysStatic(r.Levels[i]); why != "" {
-		if others := slices.Concat(r.Levels[:i], r.Levels[i+1:]); len(others) > 0 {
-			o = f.update(ctx, others, Upgrade, r.ValidateOnly)
-		}
-		if o.Err == nil {
-			o.Refused = slices.Insert(o.Refused, i, error(staticError(why)))
-		}
-		return o
+		return r.sendWithout(ctx, f, i, why)
 	}
 	// Unlike Kafka: its controller makes the quorum dynamic for good before it checks the other levels. So the request
 	// is validated first. Only Kafka 3.9 accepts a part of a request, and that release changes no voters.
 	o = f.update(ctx, r.Levels, Upgrade, true)
+	if o.Err == nil && o.Refused[i] == nil {
+		// The view may be older than the registration of a voter, for which the leader has waited.
+		current, err := f.cluster.askAdvertised(ctx)
+		if err != nil {
+			return Outcome{Err: err}
+		}
+		if advertised, _ := current.Get(); advertised.Conflict() != "" {
+			return r.sendWithout(ctx, f, i, advertised.Conflict())
+		}
+	}
 	acceptsAny := slices.Contains(o.Refused, nil)
 	if r.ValidateOnly || !acceptsAny {
 		return o
@@ -106,6 +120,17 @@ func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome)
 	o = f.update(ctx, r.Levels, Upgrade, false)
 	if o.Err == nil {
 		o.Refused[i] = f.confirmDynamic(ctx, v, o.Refused[i])
+	}
+	return o
+}
+
+// sendWithout sends all levels but kraft.version, which has the index i, and refuses that one for a reason.
+func (r Raise) sendWithout(ctx context.Context, f Features, i int, why string) (o Outcome) {
+	if others := slices.Concat(r.Levels[:i], r.Levels[i+1:]); len(others) > 0 {
+		o = f.update(ctx, others, Upgrade, r.ValidateOnly)
+	}
+	if o.Err == nil {
+		o.Refused = slices.Insert(o.Refused, i, error(staticError(why)))
 	}
 	return o
 }
@@ -128,7 +153,8 @@ func (f Features) confirmDynamic(ctx context.Context, v *health.View, refusal er
 		return sentence(fmt.Sprintf("The quorum stays static: node %d has accepted the request without changing "+
 			"the voters, although its release can do that. See its log, and run the command again.", q.LeaderID))
 	}
-	return staticError(fmt.Sprintf("node %d has accepted the request without changing the voters", q.LeaderID))
+	return staticError(fmt.Sprintf("node %d has accepted the request without changing the voters; %s",
+		q.LeaderID, health.LeaderNeeded))
 }
 
 // votersAfterUpgrade describes the quorum once it shows the effect of an upgrade. Kafka's leader sends a refusal up to
@@ -152,14 +178,13 @@ func (f Features) votersAfterUpgrade(ctx context.Context) (q *health.Quorum, err
 	return q, err
 }
 
-// staticError is the reason why a leader cannot raise kraft.version.
+// staticError is the reason why kraft.version cannot be raised, with the way out.
 type staticError string
 
-func (e staticError) Error() string {
-	return fmt.Sprintf("The quorum stays static: %s; %s.", string(e), health.LeaderNeeded)
-}
+func (e staticError) Error() string { return "The quorum stays static: " + string(e) + "." }
 
-// StaysStatic reports whether a refusal of Raise means that the leader is too old to make the quorum dynamic.
+// StaysStatic reports whether a refusal of Raise concerns only the step to a dynamic quorum: the leader is too old for
+// it, or several voters advertise one address.
 func StaysStatic(refusal error) bool { return errors.As(refusal, new(staticError)) }
 
 // sentence is a refusal of this client, which stands where Kafka's tool prints that of the cluster.

@@ -163,7 +163,7 @@ func (w *voterWait) surveyReleases(ctx context.Context, c *Cluster) (blockedForG
 	return holdup.Lasts
 }
 
-// effectiveLevels leaves out a kraft.version that send has left out, or that the leader would only pretend to raise. No
+// effectiveLevels leaves out a kraft.version that send has left out, or that it would leave out with this view. No
 // voter blocks the other levels by lacking it.
 func (w *voterWait) effectiveLevels(v *health.View) (levels []features.Level) {
 	for i, l := range w.levels {

@@ -96,5 +96,6 @@ func PreviewUpgrade(ctx context.Context, c *Cluster, release *health.Target) (*h
 	if release == nil {
 		return planner.Latest(targets), v, nil
 	}
+	addAdvertised(ctx, c, v, release.Levels)
 	return planner.Release(release), v, nil
 }

@@ -121,6 +121,9 @@ func (s *Status) AddCensus(c *Census) {
 	if c.mayLackFirstLeader(s.Outage.Cause) {
 		s.Outage.Fix += "\n" + formatMistakes()
 	}
+	if c.mayHaveWrongAddresses(s.Outage.Cause) {
+		s.Outage.Fix += "\n" + fixAddressesInLog
+	}
 	if c.mayRefuseEachOther(s.Outage.Cause) {
 		s.Outage.Fix += "\n" + FixSecuredQuorum
 	}

@@ -62,7 +62,8 @@ func Consequences(v *View, levels []features.Level) (warnings []string) {
 		case v.StaysStatic(l) != "": // the upgrade has no effect, so there is nothing to undo
 			continue
 		case l.Name == features.KRaftVersionName:
-			warnings = append(warnings, fmt.Sprintf("%v cannot be undone: it makes the static quorum dynamic", l))
+			warnings = append(warnings, fmt.Sprintf("%v cannot be undone: it makes the static quorum dynamic%s",
+				l, v.addressChanges()))
 		default:
 			warnings = append(warnings, fmt.Sprintf("%v cannot be undone: the metadata format has changed since %v",
 				l, v.metadataVersion()))
@@ -163,18 +164,21 @@ func (v *View) MakesDynamic(l features.Level) bool {
 	return l == features.Level{Name: features.KRaftVersionName, Level: 1} && v.Raises(l)
 }
 
-// StaysStatic returns why the leader would accept l but leave the quorum static, or "".
+// StaysStatic returns why l must not be sent, with the way out, or "". The leader would accept l, but leave the quorum
+// static, or store addresses at which the voters do not reach each other.
 func (v *View) StaysStatic(l features.Level) string {
 	if !v.MakesDynamic(l) || v.Watch == nil {
 		return ""
 	}
 	// An unknown release passes, because the client checks the voters after the request.
 	newest, known := v.leader().newestStable()
-	if !known || features.UpgradesQuorum(newest) {
-		return ""
+	if known && !features.UpgradesQuorum(newest) {
+		return fmt.Sprintf("node %d leads with Kafka %s, which cannot make a static quorum dynamic; %s",
+			v.leader().ID, v.leader().release(), LeaderNeeded)
 	}
-	return fmt.Sprintf("node %d leads with Kafka %s, which cannot make a static quorum dynamic",
-		v.leader().ID, v.leader().release())
+	// Unknown addresses pass with a warning, because no client of a broker could take the step otherwise.
+	advertised, _ := v.Advertised.Get()
+	return advertised.Conflict()
 }
 
 // CanMakeDynamic reports whether a node is known to run a release that makes a static quorum dynamic.

@@ -146,13 +146,13 @@ func (p Planner) planForUnsupportedServer() *Plan {
 	return plan
 }
 
-// withEffect returns a target without the level that the leader would only pretend to raise, and a warning of that.
+// withEffect returns a target without the level that StaysStatic holds back, and a warning of that.
 func (v *View) withEffect(t *Target) (_ *Target, warnings []string) {
 	effective := *t
 	effective.Levels = nil
 	for _, l := range t.Levels {
 		if why := v.StaysStatic(l); why != "" {
-			warnings = append(warnings, fmt.Sprintf("%v is left out: %s; %s", l, why, LeaderNeeded))
+			warnings = append(warnings, fmt.Sprintf("%v is left out: %s", l, why))
 			continue
 		}
 		effective.Levels = append(effective.Levels, l)

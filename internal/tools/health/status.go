@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"kstorage/features"
@@ -115,7 +116,7 @@ func NewStatus(v *View, r Requirements) *Status {
 	s.HighWatermark = q.HighWatermark
 	s.Features = append(s.Features, v.Levels...)
 	s.Covers = v.covers(r)
-	s.Warnings = append(v.probeWarnings(), v.AdditionFixes(r.Voters)...)
+	s.Warnings = slices.Concat(v.probeWarnings(), v.sharedAddressWarnings(), v.AdditionFixes(r.Voters))
 	s.addNodes(v)
 
 	faults := v.quorumFaults(r)

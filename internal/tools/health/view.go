@@ -51,6 +51,8 @@ type View struct {
 	// HasFencedBrokers says whether Nodes includes all fenced brokers. A broker of Kafka 3.9 does not list them, so its
 	// client sees only those that are replicas of a partition.
 	HasFencedBrokers evidence.Fact
+	// Advertised is known only for a static quorum, and only through a controller.
+	Advertised evidence.Value[Advertised]
 	// DefaultMinISR is the dynamic min.insync.replicas for all brokers, or NotSet.
 	DefaultMinISR evidence.Value[int]
 	// Partitions is known if the client has seen all partitions. The iterator may reuse the Partition that it yields.

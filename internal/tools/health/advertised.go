@@ -1,0 +1,145 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
+	"kstorage/internal/config/addressing"
+)
+
+// This file judges the addresses that the voters advertise. A static quorum sends votes to the entries in
+// controller.quorum.voters, and a dynamic one to the advertised addresses. So a wrong advertised address may go
+// unnoticed until the quorum is dynamic, and then it is in the metadata log.
+
+// Advertised has the address of each voter's first controller listener, by node id. It lacks a voter that has not
+// registered.
+type Advertised map[int32]string
+
+// newAddressesPage is the way out if the metadata log has addresses at which the voters do not reach each other.
+const newAddressesPage = `"If all controllers have new addresses" in ` + recoveryPage
+
+// fixAddressesInLog is a line of the fix for an outage. Only a leader reports the voter set, so a client cannot see
+// whether that is the cause.
+const fixAddressesInLog = "if the voters of a dynamic quorum start, but exit or elect no leader, their log may have " +
+	"old or wrong addresses, such as localhost; corrected files are then not enough: see " + newAddressesPage
+
+// mayHaveWrongAddresses reports whether the addresses in the log may be the cause of an outage. A Kafka voter that
+// reaches itself at the address of another one may exit. The remaining ones have then loaded no metadata since their
+// start, although they have been in an election.
+func (c *Census) mayHaveWrongAddresses(cause Cause) bool {
+	hasEpoch := func(contact Contact) bool { return numberOf(contact.Epoch) > 0 }
+	hasRestarted := c.Registered.IsUnknown() && slices.ContainsFunc(c.with(Running), hasEpoch)
+	return c.mayRefuseEachOther(cause) || (cause == ControllersDown && hasRestarted)
+}
+
+// Conflict returns why a static quorum with these addresses must not become dynamic, with the way out, or "".
+func (a Advertised) Conflict() string {
+	address, voters := addressing.Shared(a)
+	if address == "" {
+		return ""
+	}
+	return fmt.Sprintf("the %s advertise the same address, %s, so as a dynamic quorum they may never elect a leader "+
+		"again; give each its own address in advertised.listeners, and restart them one at a time",
+		problem.Named("voter", voters), address)
+}
+
+// sharedAddressWarnings warns if several voters advertise one address on their first controller listener.
+func (v *View) sharedAddressWarnings() []string {
+	q := v.Watch.Last
+	if !q.Dynamic() {
+		advertised, _ := v.Advertised.Get()
+		if conflict := advertised.Conflict(); conflict != "" {
+			return []string{conflict}
+		}
+		return nil
+	}
+	address, voters := q.sharedOnAllListeners()
+	if address == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("the %s have the same address, %s, in the metadata log, so the quorum may elect no "+
+		"leader after a restart, even with corrected files; before you correct advertised.listeners and restart "+
+		"them, read %s", problem.Named("voter", voters), address, newAddressesPage)}
+}
+
+// sharedOnAllListeners returns an address that several voters have, unless a listener tells all voters apart. The
+// voter set does not show which listener is the first, and another one may be behind a load balancer.
+func (q *Quorum) sharedOnAllListeners() (address string, voters []int32) {
+	leader, _ := q.Leader()
+	for _, e := range leader.Endpoints {
+		addresses := q.addressesOn(e.Listener)
+		if len(addresses) < len(q.Voters) { // every voter has the first listener
+			continue
+		}
+		address, voters = addressing.Shared(addresses)
+		if address == "" {
+			break
+		}
+	}
+	return address, voters
+}
+
+// addressesOn returns the addresses that the voter set has for a listener, by node id.
+func (q *Quorum) addressesOn(listener string) map[int32]string {
+	addresses := map[int32]string{}
+	for _, voter := range q.Voters {
+		for _, e := range voter.Endpoints {
+			if e.Listener == listener {
+				addresses[voter.NodeID] = e.Address()
+			}
+		}
+	}
+	return addresses
+}
+
+// Entries returns the name of the first controller listener of a static quorum, and the addresses in the leader's
+// controller.quorum.voters, by node id. Both are empty for a dynamic quorum, and for a leader before Kafka 3.9.
+func (q *Quorum) Entries() (listener string, entries map[int32]string) {
+	leader, _ := q.Leader()
+	if q.Dynamic() || len(leader.Endpoints) == 0 {
+		return "", nil
+	}
+	listener = leader.Endpoints[0].Listener
+	return listener, q.addressesOn(listener)
+}
+
+// addressChanges completes the warning of the step to a dynamic quorum. It names the addresses that the step changes,
+// or says how to check them. It returns "" if none changes.
+func (v *View) addressChanges() string {
+	var voters []int32
+	var entries map[int32]string
+	if v.Watch != nil {
+		voters = nodeIDs(v.Watch.Last.Voters)
+		_, entries = v.Watch.Last.Entries()
+	}
+	advertised, known := v.Advertised.Get()
+	if !known {
+		return fmt.Sprintf(". The nodes then reach the voters at their advertised addresses, which this command "+
+			"cannot see. Each voter needs its own; to check that, run: %v", statusAt(voters, entries))
+	}
+	var changes []string
+	for _, id := range voters {
+		if address := advertised[id]; address != "" && !addressing.Same(address, entries[id]) {
+			changes = append(changes, fmt.Sprintf("voter %d at %s instead of %s", id, address, entries[id]))
+		}
+	}
+	if changes == nil {
+		return ""
+	}
+	return ". The nodes then reach the voters at their advertised addresses: " + strings.Join(changes, ", ")
+}
+
+// statusAt returns the status command for the first controller listener, on which it shows the advertised addresses.
+func statusAt(voters []int32, entries map[int32]string) shell.Command {
+	if len(entries) == 0 {
+		return shell.Kstorage("status", "--bootstrap-controller", "VOTERS")
+	}
+	var addresses []string
+	for _, id := range voters {
+		addresses = append(addresses, entries[id])
+	}
+	return shell.Kstorage("status", "--bootstrap-controller", strings.Join(addresses, ","))
+}
