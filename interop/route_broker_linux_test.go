@@ -20,7 +20,7 @@ const (
 	serversKey    = "controller.quorum.bootstrap.servers"
 	namedVoters   = "controller.quorum.voters=1@kafka1:9093,2@kafka2:9093,3@kafka3:9093"
 	namedServers  = serversKey + "=kafka1:9093,kafka2:9093,kafka3:9093"
-	brokerStartup = 15 * time.Second // how long a broker that should fail may try
+	brokerStartup = 30 * time.Second // how long a broker that should fail may try
 )
 
 // staticBroker is a Kafka broker of three static voters, whose files are half edited.
@@ -81,9 +81,7 @@ func (c staticBroker) run(t *testing.T) {
 		if r := auto(broker, "10s"); r.exit != 1 || !strings.Contains(r.stderr, "a leader that a broker of Kafka") {
 			t.Fatalf("want a wait: %s", r)
 		}
-		forced := c.newBroker(t, 5)
-		byKstorage.format(t, forced, "--kafka-version", kafka.version)
-		requireNoService(t, machines[0], voters[0].node, m.startRelease(t, kafka, forced))
+		c.requireFailure(t, m, kafka)
 		c.followFix(t, machines, voters, broker)
 		requireYes(t, auto(broker, "2m"))
 	} else if r := auto(broker, "2m"); r.exit != 0 || !strings.Contains(r.stderr, "advertises localhost:9093") {
@@ -152,19 +150,23 @@ func awaitLeaderOf(t *testing.T, m machine, n *node) int {
 	return status.LeaderID - 1
 }
 
-// requireNoService requires that a broker does not stay in service, and then kills it. Its first Fetch may by chance go
-// to the leader's entry. It then starts, but gets no further metadata.
-func requireNoService(t *testing.T, voterMachine machine, voter *node, s *server) {
+// requireFailure formats brokers without --auto, and requires that one of them exits or hangs. With only entries, a
+// broker picks a voter at random for its first Fetch, and starts in about one of three cases.
+func (c staticBroker) requireFailure(t *testing.T, m machine, kafka *release) {
 	t.Helper()
-	s.mayEnd.Store(true)
-	s.wait(t, "Waiting for the controller to acknowledge that we are caught up")
-	time.Sleep(brokerStartup) // no event marks a hang
-	r := voterMachine.kstorage(t, voter, "status", "--brokers", "1", "--wait", "--timeout", "20s")
-	s.kill()
-	t.Logf("has started: %v", strings.Contains(s.waitEnd(t), started))
-	if r.exit == 0 {
-		t.Errorf("broker %d is in service, so the wait was not needed: %s", s.node.id, r)
+	for id := 10; id < 20; id++ {
+		n := c.newBroker(t, id)
+		byKstorage.format(t, n, "--kafka-version", kafka.version)
+		s := m.startRelease(t, kafka, n)
+		s.mayEnd.Store(true)
+		s.wait(t, "Waiting for the controller to acknowledge that we are caught up")
+		time.Sleep(brokerStartup) // no event marks a hang
+		s.kill()
+		if !strings.Contains(s.waitEnd(t), started) {
+			return
+		}
 	}
+	t.Error("each broker has started, so the wait was not needed")
 }
 
 func (m machine) startRelease(t *testing.T, r *release, n *node) *server {
