@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 
 	urfave "github.com/urfave/cli/v2"
 
@@ -129,8 +126,8 @@ func (s *session) runElections(
 	ctx context.Context, cluster election.Cluster, lost election.Lost, code string,
 ) (election.Result, error) {
 	if code != "" { // a mere plan has nothing to report
-		var stop context.CancelFunc
-		ctx, stop = signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
+		var stop func()
+		ctx, stop = cli.UntilSignal(ctx)
 		defer stop()
 	}
 	result, err := election.Run(ctx, cluster, lost, code, func(elected, planned int) {

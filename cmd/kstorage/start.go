@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"os"
-	"os/signal"
-	"syscall"
 
 	urfave "github.com/urfave/cli/v2"
 
@@ -144,7 +141,7 @@ func (o *startOptions) mayFormat() bool { return o.auto.On || o.standalone.On }
 func (s *session) runNode(
 	ctx context.Context, o *startOptions, in config.Input, conf *config.Config, level *slog.LevelVar, notify func(string),
 ) error {
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
+	ctx, stop := cli.UntilSignal(ctx)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	log := s.logger(level)

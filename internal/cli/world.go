@@ -18,6 +18,9 @@ import (
 func Main(run func(args []string, world World) int) {
 	// A closed pipe must not stop a format midway: the write fails instead.
 	signal.Ignore(syscall.SIGPIPE)
+	if os.Getpid() == 1 {
+		exitAtSignals()
+	}
 	os.Exit(run(os.Args[1:], Machine()))
 }
 
