@@ -100,6 +100,8 @@ func (v *View) outOfService(n *Node) string {
 	switch {
 	case state == Down && n.IsFenced():
 		return "is down and fenced"
+	case state == Down && n.Unfenced.IsYes(): // it has crashed a moment ago, or it serves with outdated metadata
+		return "fetches no metadata"
 	case state != Up:
 		return "is " + string(state)
 	case !n.Unfenced.IsYes():

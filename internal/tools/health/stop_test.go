@@ -55,7 +55,7 @@ func TestCanStop(t *testing.T) {
 		"the leader is cut off, so the voter may be up": {cluster: with(full, 2, 3), id: 3, no: "no majority follows"},
 		"a broker of three":                             {cluster: with(full), id: 4},
 		"a killed broker is still in the ISR": {
-			cluster: with(full, 5), id: 4, no: "below min.insync.replicas; broker 5 is down"},
+			cluster: with(full, 5), id: 4, no: "below min.insync.replicas; broker 5 fetches no metadata"},
 		"a silent broker may still lead": {cluster: with(full, 4, 5), id: 4, no: "below min.insync.replicas"},
 		"a fenced broker is down": {
 			cluster: with(full, 4, 5), id: 4, change: func(v *View) { v.Node(4).Unfenced = evidence.No() }},
@@ -88,11 +88,11 @@ func TestCanStop(t *testing.T) {
 		"the operator knows its file":       {cluster: with(full), change: unasked, id: 4, assumed: 2},
 		"the operator is wrong":             {cluster: with(full, 5), id: 4, assumed: 1, no: "below"},
 		"a stale broker could be elected": {cluster: with(partition(brokers, brokers, 1), 5), id: 4,
-			no: "broker 5 is down, but is not fenced and may lead 1 partition (t-0): stop or repair"},
+			no: "broker 5 fetches no metadata, but is not fenced and may lead 1 partition (t-0): stop or repair"},
 		"the stale broker is in no ISR": {cluster: with(partition(brokers, ids(4, 6), 1), 5), id: 4},
 		"the node is not in its ISR":    {cluster: with(partition(brokers, ids(6, 5), 1), 5), id: 4},
 		"the stale broker leads, and the node has left the ISR": {
-			cluster: with(partition(brokers, ids(5, 6), 1), 5), id: 4, no: "broker 5 is down, but is not fenced"},
+			cluster: with(partition(brokers, ids(5, 6), 1), 5), id: 4, no: "broker 5 fetches no metadata, but is not fenced"},
 		"the stale broker leads a partition of others": {cluster: with(partition(ids(5, 6), ids(5, 6), 1), 5), id: 4},
 		"one of two stale brokers": {
 			cluster: with(partition(brokers, brokers, 1), 4, 5), id: 4, no: "neither can stop safely"},

@@ -152,7 +152,7 @@ func TestStatus(t *testing.T) {
 			cluster: cluster{voters: three, brokers: three, partitions: []Partition{partition(three, ids(1, 2), 0)}}},
 		"a fenced broker": {Requirements: all, fault: "broker 4 is fenced",
 			cluster: cluster{voters: three, brokers: ids(4), fenced: ids(4)}},
-		"a broker that is down but not fenced yet": {Requirements: all, fault: "broker 4 is down",
+		"a broker that is down but not fenced yet": {Requirements: all, fault: "broker 4 fetches no metadata",
 			cluster: cluster{voters: three, brokers: ids(4), down: ids(4)}},
 		"a kstorage broker is always fenced": {Requirements: all,
 			cluster: cluster{voters: three, brokers: ids(4), fenced: ids(4)},
