@@ -62,6 +62,9 @@ type connection struct {
 	forwarded *Handled    // the request inside the current Envelope; nil: none
 	hungUp    atomic.Bool // a read or write has failed because of the client
 
+	redirects     bool // see Request; of the current response
+	redirectCount int  // such responses in a row
+
 	payload     Payload         // of the current response; nil: none
 	voter       *int32          // see Request
 	turn        *turn           // nil: it neither has a turn nor waits for one
@@ -230,6 +233,7 @@ func (c *connection) handle(frame []byte) bool {
 	begin := time.Now()
 	defer c.builder.endTurn()
 	c.forwarded = nil
+	c.redirects = false
 	var response kmsg.Response
 	h, body, err := DecodeRequestHeader(frame)
 	if err == nil {
@@ -265,7 +269,10 @@ func (c *connection) handle(frame []byte) bool {
 	if responded && pause > 0 {
 		Sleep(c.ctx, pause)
 	}
-	return responded && err == nil
+	if !responded || err != nil {
+		return false
+	}
+	return c.countRedirect(h)
 }
 
 // throttleTime returns how long the connection is muted after a response, because a client may ignore that time
@@ -352,6 +359,7 @@ func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, erro
 	}
 	response := s.config.Handler.Handle(c.ctx, r)
 	c.forwarded = r.Forwarded
+	c.redirects = r.Redirects
 	c.payload, c.voter = r.Payload, r.Voter
 	return response, nil
 }

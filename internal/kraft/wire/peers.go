@@ -60,7 +60,8 @@ type peer struct {
 	abandon context.CancelCauseFunc
 
 	created time.Time // for the backoff of rotate
-	spent   bool      // the next request needs a new connection: see rotate
+	doubt   Doubt     // whether the node at the other end is the destination
+	spent   bool      // the next request needs a new connection: see rotate and doubt
 }
 
 // NewPeers returns Peers that identify themselves as self; Kafka's nodes have the client id raft-client-N. dial makes
@@ -169,6 +170,9 @@ func (p *Peers) finish(to *peer, s raft.Send, tried bool, response kmsg.Response
 	}
 	if fetched, ok := r.(*raft.FetchResponse); ok {
 		p.rotate(s.To.NodeID, to, fetched)
+	}
+	if err == nil && s.To.NodeID > raft.None {
+		to.spent = to.doubt.Note(deniesRole(r))
 	}
 	if to.last == s.ID {
 		to.busy = false

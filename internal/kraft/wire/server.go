@@ -46,6 +46,8 @@ type Request struct {
 	// Voter is the client's node id if commits may wait for the Payload, and otherwise nil. Such a payload keeps its full
 	// size, and does not wait for those of other clients.
 	Voter *int32
+	// Redirects is set by the handler of a node's Fetch if the response names another leader. See maxRedirects.
+	Redirects bool
 }
 
 // Handled is the outcome of a request.

@@ -84,6 +84,7 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 			r.Voter = new(int32(fetcher))
 		}
 	}
+	r.Redirects = h.redirects(fetcher, response)
 	h.warnOfSnapshot(v, request, response)
 	locateLeader(v.Image, r.Listener, request, response)
 	encoded := raftrpc.EncodeResponse(r.Body, response, payload.Bytes, h.wallAt)
@@ -100,6 +101,12 @@ func fetcherOf(q raft.Request) (id raft.NodeID, ok bool) {
 		return q.Replica.NodeID, true
 	}
 	return raft.None, false
+}
+
+// redirects reports whether a response sends a fetching node to another leader. The probes of commands have no node id.
+func (h *quorumHandler) redirects(fetcher raft.NodeID, response raft.Response) bool {
+	r, isFetch := response.(*raft.FetchResponse)
+	return isFetch && fetcher > raft.None && r.LeaderID != raft.None && r.LeaderID != h.nodeID
 }
 
 // warnOfACL warns once for each controller that is not a super user. Such a controller works only until all

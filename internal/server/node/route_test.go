@@ -8,8 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"kstorage/format"
 	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/memnet"
 )
 
@@ -87,4 +92,49 @@ func TestRouteInStaticQuorum(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A Kafka broker with an outdated DNS cache fetches at a follower, and resolves the leader's name only if it reconnects.
+func TestFollowerClosesMisdirectedConnection(t *testing.T) {
+	t.Parallel()
+	onFakeTime(t, func(t *testing.T) {
+		const entries = "1@127.0.0.1:9093,2@127.0.0.2:9093"
+		network := new(memnet.Network)
+		voters := []*securedController{
+			startStaticVoter(t, network, 1, routeAddress(1), entries),
+			startStaticVoter(t, network, 2, routeAddress(2), entries),
+		}
+		time.Sleep(10 * time.Second)
+		view := voters[0].views.Load()
+		leader := voters[view.Leader.LeaderID-1]
+		follower := voters[2-view.Leader.LeaderID]
+
+		connections := func(to *securedController, fetcher raft.NodeID, fetches int) (count int) {
+			client := wire.NewClient(to.address, wire.Self{}, func(ctx context.Context, address string) (net.Conn, error) {
+				count++
+				return network.Dial(ctx, address)
+			})
+			defer client.Close()
+			fetch := &raft.FetchRequest{ClusterID: &view.ClusterID, Replica: raft.ReplicaKey{NodeID: fetcher}}
+			for range fetches {
+				_, err := client.Call(t.Context(), kmsg.Fetch.Int16(), kmsg.Fetch.Request().MaxVersion(),
+					func(version int16) (kmsg.Request, error) { return raftrpc.EncodeRequest(fetch, version) })
+				if err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(time.Millisecond)
+			}
+			return count
+		}
+		const message = "a node keeps fetching from this follower"
+		if connections(leader, 100, 120) != 1 || connections(follower, raft.None, 120) != 1 {
+			t.Error("the leader has closed a broker's connection, or the follower a command's")
+		}
+		if connections(follower, 100, 49) != 1 || strings.Contains(follower.log.String(), message) {
+			t.Error("the follower has closed a connection too early")
+		}
+		if count := connections(follower, 100, 101); count != 3 || !strings.Contains(follower.log.String(), message) {
+			t.Errorf("%d connections for 101 requests, want 3 and a warning:\n%s", count, follower.log.String())
+		}
+	})
 }

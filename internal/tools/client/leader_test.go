@@ -1,7 +1,9 @@
 package client
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -117,6 +119,26 @@ func TestOutdatedEntry(t *testing.T) {
 		c.options.Server = routeOf("listed")
 		if n, err := c.discovery.responsible(t.Context()); err == nil {
 			t.Errorf("a failed request has passed for a static quorum at %v", n)
+		}
+	})
+}
+
+// An outdated DNS cache leads the first connection to the leader's name to a follower.
+func TestLeavesFollowerAtLeadersName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		nodes := m.network()
+		c := m.client(nodes, "c2:1")
+		var isFresh atomic.Bool
+		c.options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			if address == "c1:1" && !isFresh.Swap(true) {
+				address = "c3:1"
+			}
+			return nodes.dial(ctx, address)
+		}
+		v, err := HealthQuestion{}.Ask(t.Context(), c)
+		if !v.Good {
+			t.Errorf("%+v: %v", v.Status, err)
 		}
 	})
 }

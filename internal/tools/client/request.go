@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/tools/remote"
 )
 
@@ -62,10 +63,22 @@ func send[R any](
 	ctx, stop := d.whileActive(ctx, n)
 	defer stop()
 	response, err := request(ctx, d.connections.of(n))
+	if n.active && deniesLeading(response, err) { // an outdated IP address may have led to a follower
+		d.connections.disconnect(n.route())
+	}
 	if err != nil {
 		return response, d.options.explain(n, kind, err)
 	}
 	return response, nil
+}
+
+// deniesLeading reports whether a node has responded that it is not the active controller.
+func deniesLeading[R any](response R, err error) bool {
+	if err != nil {
+		return isNotLeader(err)
+	}
+	r, isResponse := any(response).(kmsg.Response)
+	return isResponse && errorcode.IsNotController(r)
 }
 
 // ask sends an idempotent request, and does not check the error codes of the response.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/server/replica"
 )
@@ -32,6 +33,7 @@ type Channel struct {
 	mu      sync.Mutex
 	address string       // the leader's address at the last request; "" if and only if client is nil
 	client  *wire.Client // connects to address
+	doubt   wire.Doubt   // whether the connection of client leads to the active controller
 }
 
 // NewChannel returns a channel to the leader of the newest view.
@@ -65,7 +67,25 @@ func (c *Channel) call(
 	c.mu.Unlock() // the client queues the requests, because there the wait can end with ctx
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
-	return client.Call(ctx, key, newest, build)
+	response, err := client.Call(ctx, key, newest, build)
+	if err == nil {
+		c.noteResponse(client, response)
+	}
+	return response, err
+}
+
+// noteResponse closes a connection whose node keeps responding that it is not the active controller. The next request
+// resolves the leader's name again.
+func (c *Channel) noteResponse(client *wire.Client, response kmsg.Response) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if client != c.client {
+		return
+	}
+	isMisdirected := c.doubt.Note(errorcode.IsNotController(response))
+	if isMisdirected {
+		c.drop()
+	}
 }
 
 // Close closes the connection.
@@ -80,4 +100,5 @@ func (c *Channel) drop() {
 		c.client.Close()
 	}
 	c.address, c.client = "", nil
+	c.doubt = wire.Doubt{}
 }

@@ -8,9 +8,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kstorage/internal/server/replica"
-
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/server/replica"
 )
 
 // TestChannelTimeouts: a request that is queued behind another one keeps its own timeout, and both fail when the active
@@ -66,4 +69,38 @@ func viewsOf(v replica.View) *replica.Views {
 	views := &replica.Views{}
 	views.Publish(v)
 	return views
+}
+
+// An outdated DNS cache leads to a follower under the leader's name.
+func TestChannelLeavesFollower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		follower := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response {
+			return errorcode.Refuse(q, kerr.NotController.Code)
+		})
+		leader := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response { return q.ResponseKind() })
+		connections := 0
+		c := NewChannel(viewsOf(leader), func(address string) *wire.Client {
+			connections++
+			if connections == 1 {
+				address = follower.ControllerAddress()
+			}
+			return plaintext(address)
+		})
+		defer c.Close()
+		refusals := 0
+		for range 30 {
+			response, err := c.Do(t.Context(), kmsg.NewPtrBrokerHeartbeatRequest())
+			if err != nil {
+				t.Fatal(err)
+			}
+			if errorcode.IsNotController(response) {
+				refusals++
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		// A leader that loads its log for less than a second keeps the connection.
+		if connections != 2 || refusals != 11 {
+			t.Errorf("%d connections and %d refusals, want 2 and 11", connections, refusals)
+		}
+	})
 }
