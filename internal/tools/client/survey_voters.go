@@ -18,8 +18,8 @@ import (
 // probeTimeout is how long a voter may take to accept a connection and to respond.
 const probeTimeout = 3 * time.Second
 
-// probeVoters connects to every voter that is up, at each of its addresses. Those of a static quorum are its entries, so
-// it also records the advertised ones. asked is the responsible node.
+// probeVoters connects to every voter that is up, at each of its addresses. In a static quorum, those are the
+// entries, so it also records the advertised ones. asked is the responsible node.
 func (s *surveyor) probeVoters(ctx context.Context, asked Node) error {
 	s.view.Advertised = s.cluster.listedAdvertised(asked, s.view.Watch.Last)
 	probes, ownListener := s.voterAddresses(asked)
