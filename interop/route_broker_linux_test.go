@@ -151,10 +151,10 @@ func awaitLeaderOf(t *testing.T, m machine, n *node) int {
 }
 
 // requireFailure formats brokers without --auto, and requires that one of them exits or hangs. With only entries, a
-// broker picks a voter at random for its first Fetch, and starts in about one of three cases.
+// broker picks a voter at random for its first Fetch. If that is the leader, it runs for as long as that connection.
 func (c staticBroker) requireFailure(t *testing.T, m machine, kafka *release) {
 	t.Helper()
-	for id := 10; id < 20; id++ {
+	for id := 10; id < 30; id++ {
 		n := c.newBroker(t, id)
 		byKstorage.format(t, n, "--kafka-version", kafka.version)
 		s := m.startRelease(t, kafka, n)
