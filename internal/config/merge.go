@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"unicode/utf16"
 
 	"kstorage/internal/base/textfile"
@@ -28,6 +29,15 @@ func Merge(in Input, c *Config) ([]byte, error) {
 		}
 	}
 	return out, nil
+}
+
+// Spell returns how an operator writes text in the value of a setting. A variable has the escapes of a file, because
+// Kafka's image copies it into one. An override has none.
+func (c *Config) Spell(key, text string) string {
+	if p, _ := c.given(key); strings.HasPrefix(p.from, fromOverride) {
+		return text
+	}
+	return string(appendEscaped(nil, text, false))
 }
 
 // appendEscaped appends a key or a value in the ASCII form that java.util.Properties reads back unchanged.

@@ -14,11 +14,9 @@ import (
 	"kstorage/internal/security/kerberos"
 )
 
-const keytabOptions = ` useKeyTab=true keyTab="FILE" principal="NAME@REALM"`
-
 // readGSSAPI returns the mechanism with the credentials of a Krb5LoginModule. key is the setting that names it.
 func readGSSAPI(key string, get Lookup) (sasl.Mechanism, error) {
-	line := newJAASLine(key, gssapi, keytabOptions)
+	line := newJAASLine(key, gssapi)
 	if err := refuseClasses(line, get); err != nil {
 		return nil, err
 	}
@@ -45,7 +43,7 @@ func readGSSAPI(key string, get Lookup) (sasl.Mechanism, error) {
 		config.Cache = cmp.Or(module.Options["ticketCache"], variable, fmt.Sprint("/tmp/krb5cc_", os.Getuid()))
 	}
 	fail := func(what string) (sasl.Mechanism, error) {
-		fix := line.form("") + "\nafter kinit, useTicketCache=true is enough"
+		fix := line.correction(get) + "\nafter kinit, useTicketCache=true is enough"
 		return nil, &problem.Problem{What: what, Where: where, Fix: fix}
 	}
 	switch {

@@ -41,24 +41,56 @@ func isServed(mechanism string) bool { return mechanism == "PLAIN" || scramHashe
 // jaasLine is a setting whose value is a LoginModule.
 type jaasLine struct {
 	key, neededBy, mechanism string // neededBy is the setting that names the mechanism
-	options                  string // an example
 }
 
 // newJAASLine returns the line for a mechanism. On a server, each mechanism of a listener has one.
-func newJAASLine(neededBy, mechanism, options string) jaasLine {
-	l := jaasLine{"sasl.jaas.config", neededBy, mechanism, options}
-	if neededBy != "sasl.mechanism" {
+func newJAASLine(neededBy, mechanism string) jaasLine {
+	l := jaasLine{"sasl.jaas.config", neededBy, mechanism}
+	if l.isOfServer() {
 		l.key = strings.ToLower(mechanism) + "." + l.key
 	}
 	return l
 }
 
+func (l jaasLine) isOfServer() bool { return l.neededBy != "sasl.mechanism" }
+
+// example returns a LoginModule for the mechanism. A server uses one module both to connect and to accept connections,
+// so its example has the options of both roles.
+func (l jaasLine) example() string {
+	var ofClient, ofListener string
+	switch l.mechanism {
+	case gssapi:
+		ofClient = ` useKeyTab=true keyTab="FILE" principal="NAME@REALM"`
+		ofListener = ` storeKey=true`
+	case oauthBearer:
+		ofClient = ` clientId="ID" clientSecret="SECRET"`
+	case "PLAIN":
+		ofClient = ` username="NAME" password="PASSWORD"`
+		ofListener = ` user_NAME="PASSWORD"`
+	default:
+		ofClient = ` username="NAME" password="PASSWORD"`
+	}
+	if !l.isOfServer() {
+		ofListener = ""
+	}
+	return loginModules[l.mechanism] + " required" + ofClient + ofListener + ";"
+}
+
 // form returns advice on how to write the line. key is "" if the name of the listener is not known.
 func (l jaasLine) form(key string) string {
-	if key == "" && l.neededBy != "sasl.mechanism" {
+	if key == "" && l.isOfServer() {
 		key = "listener.name.NAME." + l.key
 	}
-	return fmt.Sprintf("write %s=%s required%s;", cmp.Or(key, l.key), loginModules[l.mechanism], l.options)
+	return fmt.Sprintf("write %s=%s", cmp.Or(key, l.key), l.example())
+}
+
+// correction returns advice for modules that were read, but do not fit. A server's JAAS file must be corrected in
+// place, because a line would replace it, with all its users.
+func (l jaasLine) correction(get Lookup) string {
+	if l.isOfServer() && !isSet(get, l.key) {
+		return "in the server's section of that file, keep the other users and modules, and write " + l.example()
+	}
+	return l.form("")
 }
 
 func (m loginModule) is(class string) bool { return strings.HasSuffix("."+m.Name, "."+class) }
@@ -88,7 +120,7 @@ func (l jaasLine) modules(get Lookup) (modules []loginModule, where string, err 
 func (l jaasLine) read(get Lookup) (modules []loginModule, where string, err error) {
 	modules, where, err = l.modules(get)
 	if err == nil && !slices.ContainsFunc(modules, loginModule.hasPasswords) {
-		return nil, where, l.mismatch(where)
+		return nil, where, l.mismatch(where, get)
 	}
 	return modules, where, err
 }
@@ -103,16 +135,18 @@ func (l jaasLine) readOwn(get Lookup) (module loginModule, where string, err err
 	if i >= 0 {
 		return modules[i], where, nil
 	}
-	mismatch := l.mismatch(where)
+	mismatch := l.mismatch(where, get)
 	if !slices.ContainsFunc(modules, loginModule.hasPasswords) {
 		mismatch.Fix += "\nfor a LoginModule that exists only in Java, " + useKafkaTool(get)
 	}
 	return module, where, mismatch
 }
 
-func (l jaasLine) mismatch(where string) *problem.Problem {
+func (l jaasLine) mismatch(where string, get Lookup) *problem.Problem {
 	return &problem.Problem{
-		What: fmt.Sprintf("the LoginModule does not match %s %s", l.neededBy, l.mechanism), Where: where, Fix: l.form(""),
+		What:  fmt.Sprintf("the LoginModule does not match %s %s", l.neededBy, l.mechanism),
+		Where: where,
+		Fix:   l.correction(get),
 	}
 }
 
@@ -128,6 +162,10 @@ func (l jaasLine) missing(get Lookup) error {
 	_, key, _ := get(l.key)
 	p := &problem.Problem{
 		What: l.key + " is not set", Where: fmt.Sprintf("needed by %s %s", l.neededBy, l.mechanism), Fix: l.form(key),
+	}
+	if l.isOfServer() { // the service often has a variable that the operator's shell lacks
+		p.Fix = fmt.Sprintf("if the server has a JAAS file, give this command the server's %s, with -D%s=FILE\n",
+			KafkaOptsKey, jaasProperty) + "only if it has none, " + p.Fix
 	}
 	if _, other, ok := get("sasl.jaas.config"); ok {
 		p.Where += fmt.Sprintf("; sasl.jaas.config alone (%s) is for clients", other)

@@ -1,11 +1,15 @@
 package security
 
 import (
+	"errors"
 	"maps"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
+
+	"kstorage/internal/base/problem"
 )
 
 func TestJAAS(t *testing.T) {
@@ -77,4 +81,47 @@ func FuzzJAAS(f *testing.F) {
 	f.Add(`a.B required username="alice" password='\'x\101';`)
 	f.Add("/* // */ a optional // \n x=y ;")
 	f.Fuzz(func(_ *testing.T, text string) { parseJAAS(text) })
+}
+
+// A line in a server's file replaces its JAAS file, so no advice may lead there while that file may exist.
+func TestAdviceKeepsTheJAASFile(t *testing.T) {
+	const key = "sasl.mechanism.controller.protocol"
+	fixOf := func(mechanismKey string, lines ...string) string {
+		c, err := ReadCommandClient("SASL_PLAINTEXT", mechanismKey, properties(t, lines...))
+		if err == nil {
+			err = errors.Join(c.warnings...)
+		}
+		p, isProblem := errors.AsType[*problem.Problem](err)
+		if !isProblem {
+			t.Fatalf("%q: %v", lines, err)
+		}
+		return p.Fix
+	}
+	for mechanism, options := range map[string]string{
+		"PLAIN":         `username="NAME" password="PASSWORD" user_NAME="PASSWORD";`,
+		"SCRAM-SHA-512": `username="NAME" password="PASSWORD";`,
+		"GSSAPI":        `principal="NAME@REALM" storeKey=true;`,
+	} {
+		variable, line, _ := strings.Cut(fixOf(key, key+"="+mechanism, ListenerKey+"=CONTROLLER"), "\n")
+		isComplete := strings.HasPrefix(line, "only if it has none, write ") && strings.HasSuffix(line, options)
+		if !strings.Contains(variable, "KAFKA_OPTS") || !isComplete {
+			t.Errorf("%s on a server:\n%s\n%s", mechanism, variable, line)
+		}
+	}
+	const ofClient = `write sasl.jaas.config=` + kafkaPackage +
+		`plain.PlainLoginModule required username="NAME" password="PASSWORD";`
+	if fix := fixOf("sasl.mechanism", "sasl.mechanism=PLAIN"); fix != ofClient {
+		t.Errorf("on a client: %s", fix)
+	}
+
+	t.Chdir(t.TempDir())
+	for _, module := range []string{loginModules[gssapi] + " required;", loginModules["PLAIN"] + " required user_a=b;"} {
+		if err := os.WriteFile("jaas", []byte("KafkaServer { "+module+" };"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		fix := fixOf(key, key+"=PLAIN", ListenerKey+"=CONTROLLER", KafkaOptsKey+"=-D"+jaasProperty+"=jaas")
+		if !strings.Contains(fix, "section of that file") || strings.Contains(fix, "sasl.jaas.config") {
+			t.Errorf("with %s in the file: %s", module, fix)
+		}
+	}
 }

@@ -85,7 +85,7 @@ func (c *Client) readAny(key string, get Lookup) (err error) {
 
 // readPassword reads the credentials for PLAIN or SCRAM. key is the setting that names the mechanism.
 func (c *Client) readPassword(key, name string, get Lookup) error {
-	line := newJAASLine(key, name, ` username="NAME" password="PASSWORD"`)
+	line := newJAASLine(key, name)
 	modules, where, err := line.read(get)
 	if err != nil {
 		return err
@@ -98,7 +98,8 @@ func (c *Client) readPassword(key, name string, get Lookup) error {
 	password := firstOption(modules, "password")
 	switch {
 	case user == "" && isSet(get, ListenerKey): // a single node need not connect to any other
-		c.warnings.add("the LoginModule has no username, so this node cannot authenticate itself", where, line.form(""))
+		c.warnings.add("the LoginModule has no username, so this node cannot authenticate itself", where,
+			line.correction(get))
 	case user == "":
 		return &problem.Problem{What: "the LoginModule has no username", Where: where, Fix: line.form("")}
 	}

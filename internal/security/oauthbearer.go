@@ -26,7 +26,7 @@ type oauthReader struct {
 
 // readOAuthBearer returns the mechanism with the tokens of its handler. key is the setting that names the mechanism.
 func readOAuthBearer(key string, get Lookup, w *warnings) (sasl.Mechanism, error) {
-	line := newJAASLine(key, oauthBearer, ` clientId="ID" clientSecret="SECRET"`)
+	line := newJAASLine(key, oauthBearer)
 	var source func(*oauthReader) oauth.Source
 	var extensionPrefix string
 	switch handler, where := line.class(handlerKey, get); handler {

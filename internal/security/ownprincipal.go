@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// OwnPrincipal returns the principal that a node has on the listener of a node with the same settings. It opens no key
-// store, so the principal of a certificate is not known. Neither is one that a Java class may choose.
+// OwnPrincipal returns the principal that a node has on the listener of a node with the same settings. A principal that a
+// Java class may choose is not known.
 func OwnPrincipal(protocol, mechanismKey string, get Lookup) (_ Principal, known bool) {
 	builder, _, _ := get("principal.builder.class")
 	if builder != "" && builder != kafkaPackage+"authenticator.DefaultKafkaPrincipalBuilder" {
@@ -18,8 +18,13 @@ func OwnPrincipal(protocol, mechanismKey string, get Lookup) (_ Principal, known
 	case "SSL":
 		clientAuth, _, isGiven := get("ssl.client.auth")
 		engine, _, _ := get("ssl.engine.factory.class")
-		asksForNone := !isGiven || strings.EqualFold(clientAuth, "none")
-		return Anonymous, asksForNone && engine == ""
+		if engine != "" {
+			return Principal{}, false
+		}
+		if clientAuth == "required" { // with "requested", Kafka may leave out the certificate
+			return principalOfKey(get)
+		}
+		return Anonymous, !isGiven || strings.EqualFold(clientAuth, "none")
 	case "SASL_PLAINTEXT", "SASL_SSL":
 		user := ownUser(mechanismKey, get)
 		return Principal{"User", user}, user != ""
@@ -27,10 +32,24 @@ func OwnPrincipal(protocol, mechanismKey string, get Lookup) (_ Principal, known
 	return Principal{}, false
 }
 
+// principalOfKey returns the principal of the node's certificate. Among several keys, Kafka's choice depends on the peer.
+func principalOfKey(get Lookup) (_ Principal, known bool) {
+	stores, err := openStores(get, clientSide, new(warnings))
+	if err != nil || len(stores.newest.keys) != 1 {
+		return Principal{}, false
+	}
+	rules, err := readRules(get)
+	if err != nil {
+		return Principal{}, false
+	}
+	principal, err := rules.principalOf(stores.newest.certificate.Leaf)
+	return principal, err == nil
+}
+
 // ownUser returns the node's user of PLAIN or SCRAM, or "" if the settings do not show it.
 func ownUser(mechanismKey string, get Lookup) string {
 	mechanism, _ := defaultMechanism(mechanismKey, get)
-	line := newJAASLine(mechanismKey, mechanism, "")
+	line := newJAASLine(mechanismKey, mechanism)
 	if !isServed(mechanism) || line.hasLoginPlugin(get) {
 		return ""
 	}

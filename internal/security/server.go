@@ -2,6 +2,7 @@ package security
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"math"
@@ -157,17 +158,13 @@ func (s *Server) readMechanisms(get Lookup, users Users) error {
 
 // lacksModule reports whether a mechanism gets only the modules for PLAIN and SCRAM. Kafka then lists it, to no effect.
 func lacksModule(get Lookup, mechanism string) bool {
-	modules, _, err := newJAASLine("sasl.enabled.mechanisms", mechanism, "").read(get)
+	modules, _, err := newJAASLine("sasl.enabled.mechanisms", mechanism).read(get)
 	return err == nil && !slices.ContainsFunc(modules, func(m loginModule) bool { return !m.hasPasswords() })
 }
 
 // readMechanism reads the settings of a mechanism. As in Kafka, each needs a LoginModule, though SCRAM's is empty.
 func (s *Server) readMechanism(name string, get Lookup) error {
-	options := ""
-	if name == "PLAIN" {
-		options = ` user_NAME="PASSWORD"`
-	}
-	modules, _, err := newJAASLine("sasl.enabled.mechanisms", name, options).read(get)
+	modules, _, err := newJAASLine("sasl.enabled.mechanisms", name).read(get)
 	if name == "PLAIN" {
 		s.passwords = readPasswords(modules)
 	}
@@ -256,14 +253,19 @@ func (s *Server) CertificatePrincipal(state tls.ConnectionState) (Principal, err
 	if len(state.PeerCertificates) == 0 {
 		return Anonymous, nil
 	}
-	name, err := certificateName(state.PeerCertificates[0].RawSubject)
+	return s.rules.principalOf(state.PeerCertificates[0])
+}
+
+// principalOf maps the subject of a certificate.
+func (rs rules) principalOf(certificate *x509.Certificate) (Principal, error) {
+	name, err := certificateName(certificate.RawSubject)
 	if err != nil {
 		return Principal{}, err
 	}
 	if len(name) > maxNameBytes {
 		return Principal{}, errors.New("the certificate's distinguished name is too long")
 	}
-	principal, ok := s.rules.principal(name)
+	principal, ok := rs.principal(name)
 	if !ok {
 		return Principal{}, fmt.Errorf("no rule of ssl.principal.mapping.rules matches the certificate's name %q", name)
 	}

@@ -368,9 +368,10 @@ func TestRefusedServers(t *testing.T) {
 		"the default mechanism": {"SASL_PLAINTEXT", nil, "set sasl.enabled.mechanisms to one or several of SCRAM-SHA-512"},
 		"OAUTHBEARER":           {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=OAUTHBEARER,PLAIN"}, `"OAUTHBEARER"`},
 		"no LoginModule": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=PLAIN"},
-			"write listener.name.NAME.plain.sasl.jaas.config=" + module + `user_NAME="PASSWORD";`},
+			"write listener.name.NAME.plain.sasl.jaas.config=" + module +
+				`username="NAME" password="PASSWORD" user_NAME="PASSWORD";`},
 		"no LoginModule for SCRAM": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=SCRAM-SHA-256"},
-			".scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;"},
+			".scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="},
 		"the module of another": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=SCRAM-SHA-256",
 			`scram-sha-256.sasl.jaas.config=a.B required password="geheim";`}, "does not match sasl.enabled.mechanisms"},
 		"the line of a client": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=PLAIN",

@@ -85,12 +85,26 @@ func (n Node) superUserWarnings() []string {
 }
 
 func (n Node) fixSuperUsers(principal security.Principal) string {
-	mechanism, _, _ := n.Config.Plugin(mechanismKey)
+	const where = "to super.users of all controllers, with semicolons between the entries"
 	switch {
 	case principal == security.Anonymous:
 		return security.FixAnonymousController
-	case n.Config.IsConcealed(n.Config.ControllerListener(), strings.ToLower(mechanism)+".sasl.jaas.config"):
-		return "Add the username of its LoginModule, as User:NAME, to super.users of all controllers"
+	case n.mayHavePassword(principal.Name):
+		return "Check the username of its LoginModule, and add it as User:NAME " + where
+	case strings.Contains(principal.Name, ";"):
+		return "Its name has a semicolon, which separates the entries, so give the controller another principal"
 	}
-	return fmt.Sprintf("Add %v to super.users of all controllers", principal)
+	return fmt.Sprintf("Add %s %s", n.Config.Spell("super.users", principal.String()), where)
+}
+
+// mayHavePassword reports whether a principal's name must not be shown. A misplaced quotation mark makes the password
+// part of the username.
+func (n Node) mayHavePassword(name string) bool {
+	listener := n.Config.ControllerListener()
+	if !strings.HasPrefix(n.Config.Protocols[listener], "SASL_") {
+		return false
+	}
+	mechanism, _, _ := n.Config.Plugin(mechanismKey)
+	isConcealed := n.Config.IsConcealed(listener, strings.ToLower(mechanism)+".sasl.jaas.config")
+	return isConcealed || strings.ContainsAny(name, "= \t")
 }

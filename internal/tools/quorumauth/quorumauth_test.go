@@ -7,6 +7,7 @@ import (
 
 	"kstorage/internal/config"
 	_ "kstorage/internal/testing/isolated"
+	"kstorage/internal/testing/pki"
 )
 
 // These are parts of a file, in which the last line of a key counts.
@@ -120,6 +121,9 @@ func TestSuperUsers(t *testing.T) {
 		{plain + second + protocol + "SASL_SSL,B:PLAINTEXT\nsuper.users=User:node", ""},
 		{plain + plainJAAS + plainModule + `username=node password="${vault:a:b}";`, named},
 		{plain + plainJAAS + plainModule + `username="${dir:.:user}";`, "as User:NAME"},
+		{plain + plainJAAS + plainModule + `username="node password=secret";`, "as User:NAME"},
+		{plain + plainJAAS + plainModule + `username="node,password=secret";`, "as User:NAME"},
+		{plain + plainJAAS + plainModule + `username="j\u00f6rg";`, `Add User:j\u00f6rg to`},
 		{plain + plainJAAS + plainModule + `username="${vault:a:b}";`, ""},
 		{plain + plainJAAS + plainModule + ";", ""},
 		{plain + plainJAAS + "${vault:a:b}", ""},
@@ -137,6 +141,43 @@ func TestSuperUsers(t *testing.T) {
 	check(t, Node{}, authorizer+sasl+"PLAIN", named)
 	write(t, "jaas", "KafkaServer { "+plainModule+"username=node; "+scramModule+"username=other; };")
 	check(t, Node{}, authorizer+sasl+"PLAIN", "")
+}
+
+func TestSuperUsersWithCertificates(t *testing.T) {
+	t.Chdir(t.TempDir())
+	ca := pki.Root("ca")
+	write(t, "ca.pem", pki.PEM(ca))
+	write(t, "node.pem", pki.KeyStore(ca.Issue("node")))
+	write(t, "acme.pem", pki.KeyStore(ca.Issue("Acme, Müller")))
+	write(t, "semicolon.pem", pki.KeyStore(ca.Issue("a;b")))
+	write(t, "two.jks", pki.JKS(ca.Issue("node"), ca.Issue("other")))
+	write(t, "roles.jks", pki.JKS(ca.Issue("server", pki.OnlyServer), ca.Issue("client", pki.OnlyClient)))
+	const required = authorizer + ssl + "ssl.client.auth=required\nssl.truststore.type=PEM\n" +
+		"ssl.truststore.location=ca.pem\nssl.keystore.type=PEM\nssl.keystore.location=node.pem\n"
+	const jks = "ssl.keystore.type=JKS\nssl.keystore.password=" + pki.Password + "\nssl.keystore.location="
+	const rules, acme = "ssl.principal.mapping.rules=", `User:CN=Acme\\, M\u00fcller`
+	for _, test := range []struct{ lines, want string }{
+		{"", "Add User:CN=node to super.users of all controllers, with semicolons"},
+		{"super.users=User:admin;User:CN=node", ""},
+		{"super.users=User:admin,User:CN=node", "with semicolons"},
+		{rules + "RULE:^CN=(.*)$/$1/U\nsuper.users=User:CN=node", "Add User:NODE to"},
+		{own + rules + "RULE:^CN=(.*)$/$1/\nsuper.users=User:node", ""},
+		{rules + "RULE:^OU=(.*)$/$1/", ""},
+		{rules + "RULE:^CN=(?=n)(.*)$/$1/", ""}, // only Java has lookahead
+		{"ssl.keystore.location=acme.pem", "Add " + acme + " to"},
+		{"ssl.keystore.location=acme.pem\nsuper.users=" + acme, ""},
+		{"ssl.keystore.location=acme.pem\nsuper.users=User:CN=Acme\\, Müller", "Add " + acme + " to"},
+		{"ssl.keystore.location=semicolon.pem", "has a semicolon"},
+		{"ssl.keystore.location=missing.pem", ""},
+		{"ssl.client.auth=requested", ""},
+		{"ssl.engine.factory.class=com.example.Engine", ""},
+		{"principal.builder.class=com.example.Builder", ""},
+		{jks + "two.jks", ""},
+		{jks + "roles.jks", "Add User:CN=client to"},
+		{jks + "roles.jks\nssl.keystore.password=${vault:a:b}", ""},
+	} {
+		check(t, Node{}, required+test.lines, test.want)
+	}
 }
 
 func TestOnlyOneOfSeveralControllersIsWarned(t *testing.T) {
