@@ -79,8 +79,29 @@ func TestVotersThatShareAnAddress(t *testing.T) {
 			r := q.status(t, "30s")
 			t.Log(r)
 			r.require(t, 1, want)
+			if c.staysLeaderless {
+				r.require(t, 1, "If all controllers have new addresses")
+				q.recoverFromCopies(t)
+			}
 		})
 	}
+}
+
+// recoverFromCopies follows the section of docs/disaster-recovery.md that status names.
+func (q *sharingVoters) recoverFromCopies(t *testing.T) {
+	killServers(q.servers...)
+	for _, n := range q.nodes {
+		n.write(t, "controller.quorum.bootstrap.servers="+strings.Join(q.entries, ","))
+	}
+	plan := []string{"recover", "--from", q.nodes[1].metadata, "--from", q.nodes[2].metadata}
+	q.machines[0].kstorage(t, q.nodes[0], plan...).require(t, 0, "Nothing was written")
+	q.machines[0].kstorage(t, q.nodes[0], append(plan, "--cluster-id", clusterID)...).require(t, 0, "")
+	q.machines[0].startKafka(t, q.nodes[0]).wait(t, started)
+	for i := 1; i < len(q.nodes); i++ {
+		q.machines[i].startKafka(t, q.nodes[i]).wait(t, started)
+		q.machines[i].kstorage(t, q.nodes[i], "quorum", "add-controller", "--timeout", "2m").require(t, 0, "")
+	}
+	q.machines[0].kstorage(t, q.nodes[0], "status", "--voters", "3", "--wait", "--timeout", "2m").require(t, 0, "Healthy")
 }
 
 var makeDynamicArguments = []string{"upgrade", "--feature", "kraft.version=1", "--timeout", "2m"}
@@ -96,9 +117,19 @@ func startSharingVoters(t *testing.T, entries []string, advertised string) *shar
 		q.configure(t, i, advertised)
 		byKstorage.format(t, q.nodes[i], "--kafka-version", lab.kafka.version)
 	}
-	q.start(t)
-	q.status(t, "2m").require(t, 0, "Healthy")
-	return q
+	// A voter that starts after the election may stay out, because it looks for the leader at the shared address.
+	for range 10 {
+		q.start(t)
+		for _, s := range q.servers {
+			s.wait(t, started)
+		}
+		if q.status(t, "20s").exit == 0 {
+			return q
+		}
+		killServers(q.servers...)
+	}
+	t.Fatal("a voter has stayed out after each start")
+	return nil
 }
 
 // configure edits Kafka's file for voter i.
