@@ -58,9 +58,10 @@ change kraft.version, or features that you have disabled. It enables eligible le
 see that this lowers min.insync.replicas on no broker. Without --at-least, its exit code is also 0 if a node
 blocks the upgrade: it warns, and goes to the newest release that all nodes support.
 
---release-version sets all levels of a release, as Kafka's tool does. That makes a static quorum dynamic, and
-can lower min.insync.replicas. Below metadata.version 3.7-IV0, it can stop standby controllers that run an older
-release. The command only warns of these effects, so try it with --dry-run first.
+--release-version sets all levels of a release, as Kafka's tool does. That makes a static quorum dynamic, unless
+the command sees that voters advertise the same address. It can also lower min.insync.replicas. Below
+metadata.version 3.7-IV0, it can stop standby controllers that run an older release. The command only warns of
+these effects, so try it with --dry-run first.
 
 With --wait or --timeout, the command waits while only voters block the upgrade, unless it sees that one of
 them runs its old release. Through a broker, it cannot see that for a standby controller. With --at-least, it

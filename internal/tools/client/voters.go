@@ -163,11 +163,15 @@ const fixOtherCluster = "the controller's directory belongs to a different clust
 // fixes says what to do if the cluster refuses a change.
 func (v Voters) fixes() map[*kerr.Error]string {
 	makeDynamic := v.cluster.options.Connection.Kfeatures("upgrade", "--feature", "kraft.version=1")
+	howToBeDynamic := "run " + makeDynamic.String()
+	if !v.cluster.options.Controllers { // through a broker, that command cannot check the voters' addresses
+		howToBeDynamic = "follow docs/dynamic-quorum.md"
+	}
 	return map[*kerr.Error]string{
 		kerr.RequestTimedOut: "check that the controller is running and follows the leader (" +
 			v.describeCommand("--replication") + "), then run the command again",
 		kerr.UnsupportedVersion: "this quorum has static voters, set by controller.quorum.voters\n" +
-			"to make them dynamic, run " + makeDynamic.String(),
+			"to make them dynamic, " + howToBeDynamic,
 		kerr.InconsistentClusterID: fixOtherCluster,
 		kerr.DuplicateVoter: "to see the voters, run: " + v.describeCommand("--status") +
 			"\nif the disk of the controller was replaced, pass --replace",
