@@ -3,6 +3,7 @@ package manual
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"kstorage/internal/cli"
@@ -23,11 +24,35 @@ func Topics(g *cli.Grammar) (topics []string) {
 func Markdown(g *cli.Grammar) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s: commands and options\n\nMade from the help texts by `make docs`.\n", g.App.Name)
+	b.WriteString("An option that several commands share is explained at the first of them.\n")
 	fmt.Fprintf(&b, "\n```\n%s```\n", g.Help(""))
+	explained := explainedOptions{}
 	for _, topic := range Topics(g) {
-		fmt.Fprintf(&b, "\n## %s %s\n\n```\n%s```\n", g.App.Name, topic, g.Help(topic))
+		command := g.App.Name + " " + topic
+		fmt.Fprintf(&b, "\n## %s\n\n```\n%s```\n", command, explained.shorten(command, g.Help(topic)))
 	}
 	return b.String()
+}
+
+// explainedOptions has, for each option with its text, the first command that has it.
+type explainedOptions map[string]string
+
+var (
+	longOption = regexp.MustCompile(`(?m)^  -.*\n(?:      .*\n){2,}`) // one line of text is as short as a reference
+	variable   = regexp.MustCompile(`\s\[\$\w+\]`)
+)
+
+// shorten replaces the text of each option that an earlier command has too. The option's variable stays.
+func (e explainedOptions) shorten(command, help string) string {
+	return longOption.ReplaceAllStringFunc(help, func(option string) string {
+		first, isExplained := e[option]
+		if !isExplained {
+			e[option] = command
+			return option
+		}
+		name, _, _ := strings.Cut(option, "\n")
+		return fmt.Sprintf("%s\n      See %s.%s\n", name, first, variable.FindString(option))
+	})
 }
 
 // Man returns the manual page of the application for section 1, in the format man(7). also names the related page.
