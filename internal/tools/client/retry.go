@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/wire"
@@ -125,31 +128,51 @@ func (t task) timedOut(last error, timeout time.Duration) error {
 	return &problem.Problem{
 		What:  fmt.Sprintf("cannot %s within %v", t.doing, timeout),
 		Where: "last error: " + reasons(last),
-		Fix:   fixAfterTimeout(last) + "; " + fixWaitLonger,
+		Fix:   fixAfterTimeout(last),
 		Err:   errors.Join(context.DeadlineExceeded, t.failed(last)),
 	}
 }
 
+// fixAfterTimeout keeps the advice of the last attempt for each address. Otherwise the advice would depend on whether
+// the timeout has ended an attempt or a pause.
 func fixAfterTimeout(last error) string {
-	missing := remote.MissingCredential(last)
-	p, isProblem := errors.AsType[*problem.Problem](last)
-	switch {
-	case missing != nil:
-		return missing.Fix
-	case errors.As(last, new(*net.DNSError)):
-		return remote.ClassifyDial(last).Fix.Client
-	case isProblem && hasOwnFix(p):
-		return p.Fix
+	if missing := remote.MissingCredential(last); missing != nil {
+		return missing.Fix + "; " + fixWaitLonger
 	}
-	return "if the quorum has no leader, check the logs of the controllers"
+	var lines []string
+	for _, e := range problem.All(last) {
+		for line := range strings.SplitSeq(ownFix(e), "\n") {
+			if line != "" && !slices.Contains(lines, line) {
+				lines = append(lines, line)
+			}
+		}
+	}
+	switch len(lines) {
+	case 0:
+		return "if the quorum has no leader, check the logs of the controllers; " + fixWaitLonger
+	case 1:
+		return lines[0] + "; " + fixWaitLonger
+	}
+	return strings.Join(append(lines, fixWaitLonger), "\n")
 }
 
-// hasOwnFix reports whether a problem knows better than the general advice after a timeout.
-func hasOwnFix(p *problem.Problem) bool {
+// ownFix returns the advice of an error that knows better than the general advice after a timeout, or "".
+func ownFix(err error) string {
+	if errors.As(err, new(*net.DNSError)) {
+		return remote.ClassifyDial(err).Fix.Client
+	}
+	p, isProblem := errors.AsType[*problem.Problem](err)
+	if !isProblem {
+		return ""
+	}
 	request, isRequest := p.Err.(*requestError)
-	isClosed := isRequest && request.kind == bootstrapRequest && request.Cause == remote.Disconnected
+	bootstrapFailed := isRequest && request.kind == bootstrapRequest && request.Cause != remote.TimedOut
+	isRefused := isRequest && errors.Is(p, kerr.SaslAuthenticationFailed)
 	_, isMisdirected := misdirected(p)
-	return isClosed || p.Fix == fixAskController || isMisdirected
+	if bootstrapFailed || isRefused || p.Fix == fixAskController || isMisdirected {
+		return p.Fix
+	}
+	return ""
 }
 
 // setFix replaces the advice of all problems in err.
