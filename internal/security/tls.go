@@ -164,9 +164,11 @@ func (s *settings) canUseTLS12(isNode bool) bool {
 }
 
 // serverUses returns what the cipher suites of a listener may ask of its certificate.
-func (s *settings) serverUses() []certpath.Use {
+func (s *settings) serverUses() []certpath.Use { return serverUses(s.ciphers...) }
+
+func serverUses(suites ...uint16) []certpath.Use {
 	decrypts := func(suite uint16) bool { return strings.HasPrefix(tls.CipherSuiteName(suite), "TLS_RSA_") }
-	if slices.ContainsFunc(s.ciphers, decrypts) {
+	if slices.ContainsFunc(suites, decrypts) {
 		return []certpath.Use{certpath.Server, certpath.DecryptingServer}
 	}
 	return []certpath.Use{certpath.Server}

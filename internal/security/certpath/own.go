@@ -37,6 +37,15 @@ func (a *Anchors) CheckOwn(chain []*x509.Certificate, use Use, peer Peer, now ti
 	return cmp.Or(p.checkRole(use), p.checkKeyUse(use), a.checkAnchorID(p))
 }
 
+// CheckKeyUse returns the fault of a peer's key usage or Netscape type that only Kafka refuses. Verify must have
+// accepted the chain.
+func (a *Anchors) CheckKeyUse(chain []*x509.Certificate, use Use) error {
+	if a.has(chain[0]) { // Java checks nothing of a leaf that it trusts itself
+		return nil
+	}
+	return path{chain: chain}.checkKeyUse(use)
+}
+
 // checkKeyUse checks what Java's EndEntityChecker asks of a leaf besides its extended key usage.
 func (p path) checkKeyUse(use Use) error {
 	switch leaf := p.chain[0]; {

@@ -7,7 +7,7 @@ import (
 )
 
 // Use is what a peer does with its certificate, and so what the leaf must allow. The key usage and the Netscape
-// type count only in CheckOwn.
+// type count only in CheckOwn and CheckKeyUse.
 type Use struct {
 	role         string
 	key          x509.KeyUsage

@@ -27,6 +27,7 @@ const (
 	fetchTimeoutKey = "controller.quorum.fetch.timeout.ms"
 	autoJoinKey     = "controller.quorum.auto.join.enable"
 	unstableKey     = "unstable.feature.versions.enable"
+	listenersKey    = "controller.listener.names"
 )
 
 type configs = []kmsg.DescribeConfigsResponseResourceConfig
@@ -215,7 +216,7 @@ func (s *surveyor) askConfigs(ctx context.Context, n Node) evidence.Value[config
 	request.IncludeSynonyms = true
 	request.Resources = []kmsg.DescribeConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(n.ID)),
-		ConfigNames: []string{minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey, unstableKey},
+		ConfigNames: []string{minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey, unstableKey, listenersKey},
 	}}
 	r, err := ask[*kmsg.DescribeConfigsResponse](ctx, s.cluster, n, request)
 	if err == nil && len(r.Resources) == 0 {
@@ -254,11 +255,14 @@ func (s *surveyor) addSettings(n *health.Node, r nodeReport) {
 	}
 	isController := strings.Contains(values[rolesKey], "controller")
 	fetchTimeoutMillis, _ := strconv.Atoi(values[fetchTimeoutKey])
+	firstListener, _, _ := strings.Cut(values[listenersKey], ",")
 	n.File = evidence.Of(health.Settings{
 		MinISR:         max(fileMinISR, 1), // Kafka's default
 		AutoJoin:       isController && strings.EqualFold(values[autoJoinKey], "true"),
 		FetchTimeout:   time.Duration(fetchTimeoutMillis) * time.Millisecond,
 		UnstableLevels: strings.EqualFold(values[unstableKey], "true"),
+
+		ControllerListener: strings.TrimSpace(firstListener),
 	})
 	v := s.view
 	if v.HasAllRegistrations.IsYes() { // the metadata log has the rest

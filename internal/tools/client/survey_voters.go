@@ -31,9 +31,10 @@ func (s *surveyor) probeVoters(ctx context.Context, asked Node) error {
 			p := &probes[i]
 			voter := asked.other(p.NodeID, p.Address)
 			if p.Listener == ownListener {
-				p.Outcome, p.Reason = s.probe(limited, voter, remote.SecuredBy(s.cluster.options.Settings.Security))
+				secure := s.notingKeyUse(p, remote.SecuredBy(s.cluster.options.Settings.Security))
+				p.Outcome, p.Reason = s.probe(limited, voter, secure)
 			} else {
-				p.Outcome, p.Reason = s.probeWithoutCredentials(limited, voter)
+				p.Outcome, p.Reason = s.probeWithoutCredentials(limited, voter, s.notingKeyUse(p, s.withTLS))
 			}
 		})
 	}
@@ -95,7 +96,9 @@ func samePort(a, b string) bool {
 // probeWithoutCredentials probes a listener that the settings of this client are not meant for. A node responds to
 // ApiVersions before SASL, so no password is sent. Plain text goes first: a listener without TLS would take a TLS
 // handshake for a request of 369 MB.
-func (s *surveyor) probeWithoutCredentials(ctx context.Context, voter Node) (health.Outcome, string) {
+func (s *surveyor) probeWithoutCredentials(
+	ctx context.Context, voter Node, withTLS remote.SecureFunc,
+) (health.Outcome, string) {
 	// A secured listener logs a request for its cluster id as a failed authentication, or as a denial. That is worth it
 	// only where another cluster is likely.
 	mayBeOtherCluster := voter.mayBeTunnel() && addressing.IsLoopback(voter.Address)
@@ -106,8 +109,8 @@ func (s *surveyor) probeWithoutCredentials(ctx context.Context, voter Node) (hea
 	if outcome != health.Rejected || s.cluster.options.Settings.Security.TLS("") == nil {
 		return outcome, reason
 	}
-	if withTLS, reason := s.probe(ctx, voter, s.withTLS); withTLS >= health.Rejected {
-		return withTLS, reason
+	if encrypted, reason := s.probe(ctx, voter, withTLS); encrypted >= health.Rejected {
+		return encrypted, reason
 	}
 	return outcome, reason
 }
@@ -126,6 +129,22 @@ func (s *surveyor) withTLS(_ wire.Self, dial wire.DialFunc) wire.DialFunc {
 			return nil, &wire.AuthError{TLS: true, Err: err}
 		}
 		return encrypted, nil
+	}
+}
+
+// notingKeyUse returns a remote.SecureFunc that also records in p whether Kafka would refuse the certificate.
+func (s *surveyor) notingKeyUse(p *health.Probe, secure remote.SecureFunc) remote.SecureFunc {
+	return func(self wire.Self, dial wire.DialFunc) wire.DialFunc {
+		return func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := secure(self, dial)(ctx, address)
+			if err != nil {
+				return nil, err
+			}
+			if state, encrypted := wire.TLSState(conn); encrypted {
+				p.KeyUseFault = s.cluster.options.Settings.Security.KeyUseFault(state)
+			}
+			return conn, nil
+		}
 	}
 }
 

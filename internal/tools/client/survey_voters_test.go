@@ -26,7 +26,8 @@ func listenWithTLS(t *testing.T, nodes network, certificates map[string]tls.Cert
 		t.Cleanup(func() { listener.Close() })
 		addresses[address] = listener.Addr().String()
 		if certificate, ok := certificates[address]; ok {
-			listener = tls.NewListener(listener, &tls.Config{Certificates: []tls.Certificate{certificate}})
+			suites := []uint16{tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_128_GCM_SHA256} // of TLS 1.2
+			listener = tls.NewListener(listener, &tls.Config{Certificates: []tls.Certificate{certificate}, CipherSuites: suites})
 		}
 		go func() {
 			for {

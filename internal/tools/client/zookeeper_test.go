@@ -123,8 +123,8 @@ func TestVerdictsWhileBothStoresAreWritten(t *testing.T) {
 
 func TestRefusalsWhileBothStoresAreWritten(t *testing.T) {
 	for no, change := range map[string]func(*model){
-		"would have no leader": func(m *model) { m.isr = []int32{4} },
-		"broker 5 fetches no metadata":     func(m *model) { m.stale = []int32{5} },
+		"would have no leader":         func(m *model) { m.isr = []int32{4} },
+		"broker 5 fetches no metadata": func(m *model) { m.stale = []int32{5} },
 		"broker 6 is behind": func(m *model) {
 			m.stale = []int32{6}
 			m.staleFetches = true

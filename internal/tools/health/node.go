@@ -44,6 +44,8 @@ type Settings struct {
 	AutoJoin       bool          // it is a controller that makes itself a voter
 	FetchTimeout   time.Duration // also the pause between the steps of auto-join
 	UnstableLevels bool          // unstable.feature.versions.enable
+
+	ControllerListener string // the first of controller.listener.names, on which it connects to the voters
 }
 
 // Support records the ranges of a registration. A combined node has two registrations, and supports only the

@@ -16,6 +16,8 @@ type Probe struct {
 	Address  string
 	Outcome  Outcome
 	Reason   string // why the outcome is not Responded
+
+	KeyUseFault string // why Kafka refuses the certificate that this client has accepted there, or ""
 }
 
 // Outcome says how far a Probe got. A greater one got further.

@@ -64,6 +64,7 @@ func CanStop(v *View, r StopRequest) (*Stop, error) {
 	obstacles := slices.Concat(
 		v.duplicateObstacles(r.NodeID),
 		v.quorumObstacles(r),
+		v.certificateObstacles(r.NodeID),
 		partitionObstacles,
 		v.staleBrokerObstacles(r.NodeID),
 	)
