@@ -42,7 +42,7 @@ PLATFORM :=
 
 .DEFAULT_GOAL := help
 .PHONY: help build install dist run check test service sim chaos gofmt lint vuln fuzz cover bench interop docs module \
-  test-all e2e kafka-tests kubernetes samba keycloak arm64 syntax image-test age record clean
+  test-all e2e kafka-tests kubernetes samba keycloak arm64 syntax age record clean
 
 help: ## Show this list.
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -134,7 +134,7 @@ bench: ## Run the benchmarks, and compare with Apache Kafka; needs Java 17 or ne
 	$(GO) test -tags $(TAGS) -run '^$$' -bench . -benchmem ./...
 	$(GO) run -tags $(TAGS),bench ./bench
 
-interop: ## Test with real Apache Kafka; needs Java 17 or newer, Maven, MIT Kerberos and root.
+interop: ## Test with real Apache Kafka; needs Java 17 or newer, Maven, MIT Kerberos, Docker with Compose, and root.
 	$(GO) run ./interop/runtests -tags $(TAGS),interop -count=1 -timeout 60m -parallel 3 -skip '^TestPages$$' \
 	  ./interop/... ./internal/testing/pages
 
@@ -162,10 +162,6 @@ arm64: ## Run the programs for arm64 in a quorum with this machine's; needs qemu
 
 syntax: ## Check the compose files and the workflows; needs docker-compose and actionlint.
 	$(PART) ./interop/parts/syntax
-
-image-test: ## Build the image, load it as kstorage:latest, and run a node in it; needs Docker, or ENGINE=podman.
-	$(MAKE) dist PLATFORM=linux/$$($(GO) env GOARCH)
-	$(PART) ./interop/parts/image
 
 age: ## Look for leaks in three controllers, under AGE (18m) of churn with Kafka brokers; needs Java and Maven.
 	$(GO) test -tags $(TAGS),interop,parts -count=1 -timeout 0 -v -run '^TestAge$$' ./interop -age=$(AGE)

@@ -21,6 +21,10 @@ x-controller: &controller
   image: kstorage
   command: [start, --auto, --config-from-env]
   restart: unless-stopped
+  healthcheck: # unlike status, this passes while another controller is down
+    test: [CMD, kstorage, quorum, --bootstrap-controller, "localhost:9093", --timeout, 5s, describe, --status]
+    interval: 5s
+    start_period: 1m
 
 # Each Kafka node needs two services. The first formats the volume and writes server.properties to it. The second
 # starts Kafka from that file.
@@ -88,6 +92,9 @@ services:
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://broker:19092,HOST://localhost:9092
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT
       KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 0
+      # Docker may stop the controllers first, and a controlled shutdown would then wait until the broker is killed.
+      # Remove this line if you add brokers: they need a controlled shutdown to hand over their partitions.
+      KAFKA_CONTROLLED_SHUTDOWN_ENABLE: "false"
       # With one broker, the internal topics can have only one replica.
       KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 1
       KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: 1

@@ -53,8 +53,11 @@ jobs:
               export INTEROP_ALL=1
               sweeps="^($(cut -d ' ' -f 1 interop/sweep/tests.txt | paste -s -d '|'))\$"
               go run ./interop/runtests -tags "$TAGS" -timeout 3h -parallel 3 -run "$sweeps" ./interop
-              sudo --preserve-env env PATH="$PATH" \
-                go run ./interop/runtests -tags "$TAGS" -timeout 1h -run "$sweeps" ./interop/examples
+          - name: examples # all of them, because the runner has a newer engine of Docker than Debian 12
+            run: |
+              git config --global --add safe.directory "$GITHUB_WORKSPACE"
+              sudo --preserve-env env PATH="$PATH" HOME="$HOME" INTEROP_ALL=1 \
+                go run ./interop/runtests -tags "$TAGS" -timeout 2h ./interop/examples
           - name: drills # 84 seeds have each shape with each accident
             run: |
               sudo --preserve-env env PATH="$PATH" INTEROP_ALL=1 \
@@ -78,8 +81,6 @@ jobs:
                 -DoutputDirectory="$RUNNER_TEMP"
               tar -x -f "$RUNNER_TEMP/keycloak-quarkus-dist-26.7.3.tar.gz" -C "$RUNNER_TEMP"
               PATH=$RUNNER_TEMP/keycloak-26.7.3/bin:$PATH make keycloak
-          - name: image
-            run: make image-test
           - name: age
             run: make age
           - name: interop with new seeds

@@ -18,7 +18,9 @@ jobs:
         stage: [lint, tests, new-user, race, simulation, benchmarks, interop, kafka-tests, samba]
     container: # The runner's user is not root. The tests of the examples need root, and must create namespaces.
       image: buildpack-deps:bookworm
-      options: --init --privileged
+      options: --init --privileged --cgroupns=host # the tests start engines of Docker, which create cgroups
+      volumes: # Debian 12 has no Compose 2
+        - /usr/libexec/docker/cli-plugins:/usr/libexec/docker/cli-plugins:ro
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       # The stages compile with different flags, and only the first job to end saves a cache. So each needs its own key,

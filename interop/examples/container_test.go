@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"os"
 	"os/exec"
 	"slices"
 	"syscall"
@@ -15,17 +14,14 @@ import (
 	"kstorage/internal/testing/cluster"
 )
 
-// container is the configuration of a container, and its process once it has started.
+// container is the configuration of a pod's container, and its process once it has started.
 type container struct {
-	name, image  string
-	entrypoint   []string // nil: that of the image
-	args, env    []string
-	stdin        []byte
-	user         string            // UID:GID
-	mounts       map[string]string // directories of the host by their path in the container
-	copyOwner    bool              // as in Docker, an empty volume gets the owner of the image's directory
-	readOnly     bool
-	withKstorage bool // a Dockerfile or a volume adds /usr/local/bin/kstorage to the image
+	name, image string
+	entrypoint  []string // nil: that of the image
+	args, env   []string
+	user        string            // UID:GID
+	mounts      map[string]string // directories of the host by their path in the container
+	readOnly    bool
 
 	sandbox *sandbox
 	root    string
@@ -41,11 +37,8 @@ func (h *host) start(c *container, s *sandbox) error {
 	c.root = newDir()
 	err = shell(`chmod 755 "$1"; mount --bind "$1" "$1"; cd "$1"; umask 022; mkdir etc proc; mount -t proc proc proc
 		printf %s "$2" >etc/hosts; printf %s "$3" >etc/resolv.conf`, c.root, s.hosts, s.resolv)
-	err = errors.Join(err, image.build(c.root, c.withKstorage))
+	err = errors.Join(err, image.build(c.root))
 	for path, dir := range c.mounts {
-		if empty, _ := os.ReadDir(dir); c.copyOwner && len(empty) == 0 {
-			err = errors.Join(err, shell(`[ ! -d "$1" ] || chown --reference "$1" "$2"`, c.root+path, dir))
-		}
 		err = errors.Join(err, shell(`mkdir -p "$1"; mount --bind "$2" "$1"`, c.root+path, dir))
 	}
 	for _, path := range image.volumes {
@@ -62,13 +55,7 @@ func (h *host) start(c *container, s *sandbox) error {
 	if c.entrypoint == nil {
 		c.entrypoint = image.entrypoint
 	}
-	command := slices.Concat(c.entrypoint, c.args)
-	if len(command) == 0 {
-		command = image.command
-	}
-	cmd := c.command(command)
-	cmd.Stdin = bytes.NewReader(c.stdin)
-	c.process, err = cluster.Start(c.name, cmd)
+	c.process, err = cluster.Start(c.name, c.command(slices.Concat(c.entrypoint, c.args)))
 	if err != nil {
 		return err
 	}

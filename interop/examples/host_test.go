@@ -4,13 +4,8 @@ package examples
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"io"
 	"net"
-	"os"
-	"os/exec"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,17 +20,16 @@ const gateway = "10.88.0.1"
 // dnsDelay is how long a new name is missing, so that the first lookups fail and Java caches that.
 const dnsDelay = 2 * time.Second
 
-// host is the machine of one test. It takes the whole network of the process: see ranInNamespaces.
+// host is the machine on which the pods of one test run.
 type host struct {
-	*testing.T
-	dir string // a copy of examples/, in which commands run
+	*site
 
 	mu        sync.Mutex
 	sandboxes []*sandbox
 	logs      []*cluster.Process // all that have started
 }
 
-// sandbox is the network of a pod or of a Docker container.
+// sandbox is the network of a pod.
 type sandbox struct {
 	hostname, ip  string
 	netns         string // the file of the namespace
@@ -53,15 +47,11 @@ func createBridge() error {
 }
 
 func newHost(t *testing.T) *host {
-	if !inNamespaces() {
-		t.Fatal("the test would change this machine's network: begin it with ranInNamespaces")
-	}
-	h := &host{T: t, dir: newDir()}
+	h := &host{site: newSite(t)}
 	h.must(createBridge())
-	h.must(os.CopyFS(h.dir, os.DirFS("../../examples")))
 	dns, err := net.ListenPacket("udp", gateway+":53")
 	h.must(err)
-	go h.serveDNS(dns)
+	go serveDNS(dns, h.lookUp)
 	t.Cleanup(func() {
 		dns.Close()
 		for _, p := range h.logs {
@@ -71,30 +61,6 @@ func newHost(t *testing.T) *host {
 		}
 	})
 	return h
-}
-
-func (h *host) must(err error) {
-	h.Helper()
-	if err != nil {
-		h.Fatal(err)
-	}
-}
-
-// newDir returns an empty directory, which the outer process removes.
-func newDir() string {
-	dir, err := os.MkdirTemp(scratch, "")
-	if err != nil {
-		panic(err)
-	}
-	return dir
-}
-
-func shell(script string, args ...string) error {
-	out, err := exec.Command("sh", append([]string{"-euc", script, "sh"}, args...)...).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("%s %q: %w: %s", script, args, err, out)
-	}
-	return nil
 }
 
 // connect gives s an address that no other sandbox has had, and adds s.hosts after that address to /etc/hosts.
@@ -135,35 +101,6 @@ func (h *host) lookUp(name string) (ips []net.IP) {
 	return ips
 }
 
-// serveDNS responds to queries with A records, or with NXDOMAIN (RFC 1035, section 4.1).
-func (h *host) serveDNS(conn net.PacketConn) {
-	for {
-		query := make([]byte, 1500)
-		_, from, err := conn.ReadFrom(query)
-		if err != nil {
-			return
-		}
-		var labels []string
-		end := 12
-		for ; query[end] != 0; end += 1 + int(query[end]) {
-			labels = append(labels, string(query[end+1:][:query[end]]))
-		}
-		ips := h.lookUp(strings.Join(labels, "."))
-		code := byte(0)
-		if ips == nil {
-			code = 3
-		} else if binary.BigEndian.Uint16(query[end+1:]) != 1 {
-			ips = nil // the name has no record of this type
-		}
-		response := []byte{query[0], query[1], 0x85, 0x80 | code, 0, 1, 0, byte(len(ips)), 0, 0, 0, 0}
-		response = append(response, query[12:end+5]...)
-		for _, ip := range ips {
-			response = append(append(response, 0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 5, 0, 4), ip...)
-		}
-		conn.WriteTo(response, from)
-	}
-}
-
 // dialAsPod connects as a client in the namespace of the pods would.
 func (h *host) dialAsPod(ctx context.Context, network, address string) (net.Conn, error) {
 	name, port, _ := net.SplitHostPort(address)
@@ -173,28 +110,4 @@ func (h *host) dialAsPod(ctx context.Context, network, address string) (net.Conn
 		}
 	}
 	return nil, &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
-}
-
-// publish forwards a port of the host to s. mapping is ADDRESS:PORT:CONTAINER_PORT.
-func publish(s *sandbox, mapping string) (io.Closer, error) {
-	i := strings.LastIndex(mapping, ":")
-	listener, err := net.Listen("tcp", mapping[:i])
-	if err != nil {
-		return nil, err
-	}
-	pipe := func(to, from net.Conn) {
-		io.Copy(to, from)
-		to.Close()
-	}
-	go func() {
-		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			if server, err := net.Dial("tcp", s.ip+mapping[i:]); err == nil {
-				go pipe(client, server)
-				go pipe(server, client)
-			} else {
-				client.Close()
-			}
-		}
-	}()
-	return listener, nil
 }

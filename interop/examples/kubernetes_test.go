@@ -136,13 +136,9 @@ type pod struct {
 
 func newKubernetes(h *host) *kubernetes {
 	k := &kubernetes{host: h, pods: map[string]*pod{}, claims: map[string]string{}, starts: map[string]int{}}
+	h.serve("kubectl", k.run)
 	h.Cleanup(k.killAll)
 	return k
-}
-
-func (k *kubernetes) sh(script string) string {
-	k.Helper()
-	return k.host.sh("kubectl", k.run, script)
 }
 
 const readyReplicas = "--for=jsonpath={.status.readyReplicas}="

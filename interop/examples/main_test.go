@@ -1,8 +1,15 @@
 //go:build interop && linux
 
-// Package examples runs the deployment examples and the commands of docs/containers.md with real Kafka, but without a
-// container engine. It models as much of Docker, Compose and Kubernetes as the examples use, and rewrites no name,
-// address or path. A container is a process with its own network, host name and root directory.
+// Package examples runs the deployment examples and the commands of docs/containers.md with real Kafka.
+//
+// Those for Docker run on Docker's engine, with Compose and the image of a release. Each test starts an engine of its
+// own. Kafka's images are built from Maven's jars, so nothing is pulled. Environment variables change the defaults:
+//
+//	INTEROP_DOCKER  a directory into which the engine's packages are unpacked (default: they are installed)
+//	INTEROP_IMAGE   the archive of the image kstorage, such as an older release's (default: built as by make dist)
+//
+// Those for Kubernetes run on a stand-in. It models as much as the examples use, and rewrites no name, address or path.
+// A container there is a process with its own network, host name and root directory.
 //
 // For each test, the test program runs itself again in new network, mount and PID namespaces. So tests can run in
 // parallel and change nothing on the machine, and all their processes and mounts end with them. Namespaces need root.
@@ -32,14 +39,15 @@ var (
 	program = os.Getenv("EXAMPLES_PROGRAM") // the path of kstorage
 	jars    = os.Getenv("EXAMPLES_JARS")    // the directory with a directory of jars for each version of Kafka
 	scratch = os.Getenv("EXAMPLES_SCRATCH") // the test's temporary directory
+	archive = os.Getenv("EXAMPLES_ARCHIVE") // the path of the image kstorage, for a test on Docker
 )
 
 var unavailable error // why the tests cannot run
 
-func inNamespaces() bool { return os.Getpid() == 1 && scratch != "" }
+func inNamespaces() bool { return os.Getppid() == 1 && scratch != "" }
 
 func TestMain(m *testing.M) {
-	if name := filepath.Base(os.Args[0]); name == "docker" || name == "kubectl" {
+	if filepath.Base(os.Args[0]) == "kubectl" {
 		os.Exit(forwardCommand())
 	}
 	if inNamespaces() {
@@ -124,8 +132,9 @@ func limitParallel() error {
 	return parallel.Set(strconv.Itoa(min(parallel.Get().(int), runtime.NumCPU())))
 }
 
+// unshare returns a command that runs in new namespaces. Their first process is a shell, which reaps orphans.
 func unshare(args ...string) *exec.Cmd {
-	options := []string{"--net", "--mount", "--pid", "--kill-child", "--mount-proc"}
+	options := []string{"--net", "--mount", "--pid", "--kill-child", "--mount-proc", "sh", "-c", `"$@"; exit`, "sh"}
 	cmd := exec.Command("unshare", append(options, args...)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd
@@ -142,10 +151,22 @@ func ranInNamespaces(t *testing.T) bool {
 		t.Skip(unavailable)
 	}
 	t.Parallel()
+	requirePass(t, testCommand(t))
+	return true
+}
+
+// testCommand returns the command that runs the test in new namespaces.
+func testCommand(t *testing.T) *exec.Cmd {
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
 	cmd := unshare(os.Args[0], "-test.v", "-test.run="+pattern)
 	// Only this process may remove the directory. In the namespaces, directories of the machine are mounted below it.
 	cmd.Env = append(os.Environ(), "EXAMPLES_PROGRAM="+program, "EXAMPLES_JARS="+jars, "EXAMPLES_SCRATCH="+t.TempDir())
+	return cmd
+}
+
+// requirePass runs a command of testCommand.
+func requirePass(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
 	out, err := cmd.CombinedOutput()
 	t.Logf("in the namespaces:\n%s", out)
 	if err != nil {
@@ -154,5 +175,4 @@ func ranInNamespaces(t *testing.T) bool {
 	if !strings.Contains(string(out), "--- PASS: "+t.Name()+" ") {
 		t.Fatal("the test has not run")
 	}
-	return true
 }

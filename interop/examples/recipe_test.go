@@ -20,7 +20,7 @@ import (
 	"kstorage/interop/sweep"
 )
 
-var serverStarted = regexp.MustCompile("Kafka Server started")
+const serverStarted = "Kafka Server started"
 
 // TestConvertedSetUps converts compose files for the images of Apache and Confluent, as docs/containers.md says.
 func TestConvertedSetUps(t *testing.T) {
@@ -46,18 +46,18 @@ func TestConvertedSetUps(t *testing.T) {
 			if !c.always {
 				sweep.Only(t)
 			}
-			if ranInNamespaces(t) {
+			if ranOnEngine(t) {
 				return
 			}
-			d := newDocker(newHost(t))
-			client := newTraffic(d.host, "localhost:9092")
+			d := newDocker(t)
+			client := newTraffic(d.site, "localhost:9092")
 			text, err := os.ReadFile("testdata/" + c.name + ".yaml")
 			d.must(err)
 			d.write("compose.yaml", string(text))
 			if c.existing {
 				d.upAndStarted()
 				client.check("before the conversion")
-				d.sh("docker compose kill")
+				d.crash()
 			}
 
 			d.convert(c.mounted)
@@ -67,7 +67,7 @@ func TestConvertedSetUps(t *testing.T) {
 				t.Errorf("info does not find the node's directory:\n%s", out)
 			}
 			if !c.existing {
-				client.requirePrintedLevels(d.containers["kafka"].process)
+				client.requirePrintedLevels(d.log("kafka"))
 			}
 		})
 	}
@@ -76,32 +76,58 @@ func TestConvertedSetUps(t *testing.T) {
 // In a container of its own, format reports a directory that the server would not see, and a volume that it would not
 // use.
 func TestFormatWithoutVolume(t *testing.T) {
-	if ranInNamespaces(t) {
+	if ranOnEngine(t) {
 		return
 	}
-	d := newDocker(newHost(t))
-	format := func(volume string, variables ...string) (string, error) {
-		args := []string{"-v", volume}
+	d := newDocker(t)
+	format := func(volume string, variables ...string) (printed string, failed bool) {
+		command := "docker run --rm -v " + volume
 		for _, v := range append(variables, "KAFKA_PROCESS_ROLES=controller", "KAFKA_NODE_ID=1",
 			"KAFKA_LISTENERS=CONTROLLER://:9093", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
 			"KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093") {
-			args = append(args, "-e", v)
+			command += " -e " + v
 		}
-		var out strings.Builder
-		err := d.runContainer(append(args, "kstorage", "format", "--auto", "--config-from-env"), &out)
-		return out.String(), err
+		return d.try(command + " kstorage format --auto --config-from-env")
 	}
 	const unshared = "is on this container's own file system"
-	if out, err := format("kafka:/var/lib/kafka"); err != nil || !strings.Contains(out, "/tmp/kafka-logs "+unshared) {
-		t.Errorf("without log.dirs: %v\n%s", err, out)
+	out, failed := format("kafka:/var/lib/kafka")
+	if failed || !strings.Contains(out, "/tmp/kafka-logs "+unshared) {
+		t.Errorf("without log.dirs:\n%s", out)
 	}
-	out, err := format("kafka:/var/lib/kafka", "KAFKA_LOG_DIRS=/var/lib/kafka")
-	if err != nil || strings.Contains(out, unshared) {
-		t.Errorf("on the volume: %v\n%s", err, out)
+	out, failed = format("kafka:/var/lib/kafka", "KAFKA_LOG_DIRS=/var/lib/kafka")
+	if failed || strings.Contains(out, unshared) {
+		t.Errorf("on the volume:\n%s", out)
 	}
-	out, err = format("kafka:/var/lib/kafka/data")
-	if err == nil || !strings.Contains(out, "--override log.dirs=/var/lib/kafka/data") {
-		t.Errorf("beside the volume of Confluent's image: %v\n%s", err, out)
+	out, failed = format("kafka:/var/lib/kafka/data")
+	if !failed || !strings.Contains(out, "--override log.dirs=/var/lib/kafka/data") {
+		t.Errorf("beside the volume of Confluent's image:\n%s", out)
+	}
+}
+
+// The image's own start script runs our program under the name of Kafka's tool.
+func TestReplacedTools(t *testing.T) {
+	sweep.Only(t)
+	if ranOnEngine(t) {
+		return
+	}
+	d := newDocker(t)
+	text, err := os.ReadFile("testdata/confluent-one-volume.yaml")
+	d.must(err)
+	image := kafkaImageName.FindString(string(text))
+	build := strings.Replace(d.blocks("Replace the tools in a Kafka image")[0], "IMAGE", image, 1)
+	d.sh(build)
+	for _, tool := range []string{"storage", "features", "metadata-quorum"} {
+		d.sh("docker run --rm kafka /opt/kafka/bin/kafka-" + tool + ".sh --help")
+	}
+
+	forConfluent := strings.NewReplacer("/opt/kafka/bin", "/usr/bin", ".sh\n", "\n")
+	d.write("Dockerfile.kafka", forConfluent.Replace(d.read("Dockerfile.kafka")))
+	d.sh(build)
+	d.write("compose.yaml", strings.Replace(string(text), image, "kafka", 1))
+	d.upAndStarted()
+	newTraffic(d.site, "localhost:9092").check("first")
+	if log := d.log("kafka"); !strings.Contains(log, "Found Kafka") {
+		t.Errorf("kstorage has not formatted the volume:\n%s", log)
 	}
 }
 
@@ -118,19 +144,18 @@ func (d *docker) convert(mounted bool) {
 func (d *docker) upAndStarted() {
 	d.Helper()
 	d.sh("docker compose up --wait")
-	for _, c := range d.containers {
-		d.must(c.process.Await(serverStarted))
+	for _, service := range strings.Fields(d.output("compose", "config", "--services")) {
+		d.awaitLog(service, serverStarted)
 	}
 }
 
-// requirePrintedLevels compares the levels of the cluster with those that format has printed in a process.
-func (r *traffic) requirePrintedLevels(p *cluster.Process) {
+// requirePrintedLevels compares the levels of the cluster with those that format has printed into a log.
+func (r *traffic) requirePrintedLevels(log string) {
 	r.Helper()
-	log, _ := p.Read()
 	printed := map[string]string{}
-	line := regexp.MustCompile(`Bootstrap metadata: .*`).Find(log)
-	for _, level := range regexp.MustCompile(`([a-z.]+\.version)=(\d+)`).FindAllSubmatch(line, -1) {
-		printed[string(level[1])] = string(level[2])
+	line := regexp.MustCompile(`Bootstrap metadata: .*`).FindString(log)
+	for _, level := range regexp.MustCompile(`([a-z.]+\.version)=(\d+)`).FindAllStringSubmatch(line, -1) {
+		printed[level[1]] = level[2]
 	}
 	client, err := kgo.NewClient(r.options...)
 	r.must(err)

@@ -3,7 +3,6 @@
 package examples
 
 import (
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -36,20 +35,13 @@ share.coordinator.state.topic.min.isr=1
 }
 
 // runDistribution runs a script in the directory of a distribution that has the shipped settings. kstorage is on the
-// PATH, but not in the distribution.
-func (d *docker) runDistribution(version, script string) *dockerContainer {
+// PATH, but not in the distribution. The container's name is kafka.
+func (d *docker) runDistribution(version, script string) {
 	d.Helper()
-	config := newDir()
-	d.must(os.WriteFile(config+"/server.properties", []byte(shippedSettings(version)), 0o644))
-	d.must(os.Chmod(config, 0o755))
-	d.volumes["config"] = config
-	c, err := d.ensureRunning("", "kafka", service{
-		Image: "apache/kafka:" + version, Command: []string{"sh", "-c", "cd /opt/kafka; " + script},
-		Volumes: []string{"config:/opt/kafka/config", programPath + ":" + programPath + ":ro"},
-		Ports:   []string{"127.0.0.1:9092:9092"},
-	})
-	d.must(err)
-	return c
+	d.write("server.properties", shippedSettings(version))
+	d.sh(`docker run -d --name kafka -p 127.0.0.1:9092:9092 -w /opt/kafka \
+		-v "$PWD/server.properties:/opt/kafka/config/server.properties" -v ` + programPath + ":" + programPath + `:ro \
+		apache/kafka:` + version + " sh -c '" + script + "'")
 }
 
 const (
@@ -62,26 +54,26 @@ func TestEachRelease(t *testing.T) {
 	t.Parallel()
 	for _, version := range kafkajars.Patches {
 		t.Run(version, func(t *testing.T) {
-			if ranInNamespaces(t) {
+			if ranOnEngine(t) {
 				return
 			}
-			d := newDocker(newHost(t))
-			server := d.runDistribution(version, formatAuto+" && exec "+startServer).process
-			d.must(server.Await(serverStarted))
-			newTraffic(d.host, "localhost:9092").requirePrintedLevels(server)
+			d := newDocker(t)
+			d.runDistribution(version, formatAuto+" && exec "+startServer)
+			d.awaitLog("kafka", serverStarted)
+			log := d.log("kafka")
+			newTraffic(d.site, "localhost:9092").requirePrintedLevels(log)
 			release, err := features.ParseRelease(version)
 			d.must(err)
-			log, _ := server.Read()
 			for _, want := range []string{
 				"Found Kafka " + release.String() + " in libs/kafka-clients-" + version + ".jar",
 				"with metadata.version " + release.DefaultVersion(false).String(),
 				"Kafka version: " + version,
 			} {
-				if !strings.Contains(string(log), want) {
+				if !strings.Contains(log, want) {
 					t.Errorf("the output lacks %q", want)
 				}
 			}
-			if warning := regexp.MustCompile(`WARNING: .*(Kafka|kstorage).*`).Find(log); warning != nil {
+			if warning := regexp.MustCompile(`WARNING: .*(Kafka|kstorage).*`).FindString(log); warning != "" {
 				t.Errorf("format prints %s", warning)
 			}
 		})

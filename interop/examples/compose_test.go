@@ -1,0 +1,141 @@
+//go:build interop && linux
+
+package examples
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"kstorage/interop/examples/recipes"
+)
+
+var controllers = []string{"controller-1", "controller-2", "controller-3"}
+
+// The lines of compose.yaml with which its groups of settings begin.
+const (
+	nodeSettings       = "x-node-settings: &node-settings\n"
+	controllerSettings = "x-controller-settings: &controller-settings\n"
+)
+
+// statusFromOutside waits for three voters whose image has no kstorage.
+const statusFromOutside = `docker run --rm --network kafka_default kstorage status --voters 3 --wait --timeout 3m \
+	--bootstrap-controller controller-1:9093,controller-2:9093,controller-3:9093`
+
+func (d *docker) addSetting(group, line string) {
+	d.Helper()
+	d.edit("compose.yaml", group, group+"  "+line+"\n")
+}
+
+func (d *docker) useKafkaControllers() {
+	d.write("compose.yaml", recipes.WithKafkaControllers(d.read("compose.yaml")))
+}
+
+// loseVolumes kills services of the example, and removes their containers and volumes.
+func (d *docker) loseVolumes(services ...string) {
+	d.Helper()
+	names := strings.Join(services, " ")
+	d.sh("docker compose kill " + names + "; docker compose rm --stop --force " + names)
+	d.sh("docker volume rm kafka_" + strings.Join(services, " kafka_"))
+}
+
+// crash kills all containers, and returns when the engine has noticed that.
+func (d *docker) crash() {
+	d.Helper()
+	d.sh("docker compose kill")
+	d.await("all containers end", func() bool { return d.output("ps", "--quiet") == "" })
+}
+
+func TestCompose(t *testing.T) {
+	if ranOnEngine(t) {
+		return
+	}
+	d := newDocker(t)
+	page := d.blocks("Docker Compose")
+	client := newTraffic(d.site, "localhost:9092")
+	d.sh(page[0])
+	client.check("first")
+	if log := d.log("broker-format"); strings.Contains(log, "WARNING") {
+		t.Errorf("format warns:\n%s", log)
+	}
+
+	// This also runs format again, beside the running broker.
+	requireVoters(t, d.sh(page[1]), "1", "2", "3")
+	client.check("after a lost controller volume")
+
+	d.crash()
+	d.sh(page[0])
+	client.check("after a crash of everything")
+
+	d.sh("docker compose rm --stop --force broker broker-format; docker volume rm kafka_broker")
+	d.sh(page[0])
+	client.electPreferredLeaders()
+	client.produced = nil
+	client.check("after a lost broker volume")
+}
+
+func TestComposeWithKafkaControllers(t *testing.T) {
+	if ranOnEngine(t) {
+		return
+	}
+	d := newDocker(t)
+	d.useKafkaControllers()
+	client := newTraffic(d.site, "localhost:9092")
+	d.sh("docker compose up --wait")
+	client.check("first")
+
+	d.sh(statusFromOutside)
+	d.sh(`docker compose rm --stop --force controller-1 controller-1-format; docker volume rm kafka_controller-1
+		docker compose up --wait`)
+	requireVoters(t, d.sh(statusFromOutside), "1", "2", "3")
+	client.check("after a lost controller volume")
+
+	d.crash()
+	d.sh("docker compose up --wait")
+	client.check("after a crash of everything")
+}
+
+func TestGitHubWorkflow(t *testing.T) {
+	if ranOnEngine(t) {
+		return
+	}
+	d := newDocker(t)
+	var workflow struct {
+		Jobs map[string]struct{ Steps []struct{ If, Run string } }
+	}
+	d.must(yaml.Unmarshal([]byte(d.read("github-workflow.yml")), &workflow))
+	for run := range 2 {
+		out := ""
+		for _, step := range workflow.Jobs["test"].Steps {
+			if step.Run != "" && step.If != "failure()" {
+				out += d.sh(step.Run)
+			}
+			if run == 1 && strings.Contains(step.Run, "compose up") {
+				d.sh(d.blocks("Docker Compose")[1]) // a controller loses its volume
+			}
+		}
+		left := d.output("ps", "--all", "--quiet") + d.output("volume", "ls", "--quiet")
+		if !slices.Contains(strings.Split(out, "\n"), "hello") || left != "" {
+			t.Fatalf("the job has consumed no record, or has left %q:\n%s", left, out)
+		}
+	}
+}
+
+func TestKafkaImage(t *testing.T) {
+	if ranOnEngine(t) {
+		return
+	}
+	d := newDocker(t)
+	client := newTraffic(d.site, "localhost:9092")
+	for _, record := range []string{"first", "in a new container"} {
+		if out := d.sh(d.blocks("Run kstorage in a container of its own")[0]); strings.Contains(out, "WARNING") {
+			t.Errorf("format warns:\n%s", out)
+		}
+		d.awaitLog("kafka", serverStarted)
+		client.check(record)
+		d.sh("docker stop -t 240 kafka")
+		d.await("the engine removes the container", func() bool { return d.output("ps", "--all", "--quiet") == "" })
+	}
+}
