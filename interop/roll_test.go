@@ -115,7 +115,8 @@ func (c *rolled) withOneDown(t *testing.T, old engine) {
 	stopServers(t, c.servers[3])
 	c.both(t, 0, `^Node 3 can stop`, "kstorage status --can-stop 3 --wait")
 	c.both(t, 1, `^Node 1 cannot stop: .*no majority.*3 partitions .* below min.insync`, "kstorage status --can-stop 1")
-	c.both(t, 1, `broker 3 (is down|fetches no metadata).* 3 under-replicated partitions \(numbers-`, "kstorage status --partitions")
+	c.both(t, 1, `broker 3 (is down|fetches no metadata).* 3 under-replicated partitions \(numbers-`,
+		"kstorage status --partitions")
 	c.both(t, 1, `it is a voter`, "kstorage unregister 3")
 	c.roll(t, append(controllerAdmin(c.brokers...), "--timeout", "10s"), func(id int) {
 		t.Errorf("node %d is restarted while node 3 is down", id)

@@ -57,7 +57,7 @@ func TestHealthyAddressesGetNoWarning(t *testing.T) {
 			"controller.quorum.voters=1@kafka1:9093,2@kafka1:9095,3@kafka1:9097"),
 		"one machine, by its name and its address": second.With(advertising("localhost:9095"),
 			"controller.quorum.voters=1@kafka1:9093,2@kafka1:9095", shippedList+"=192.0.2.1:9093,192.0.2.1:9095"),
-		"one machine, chosen loopback addresses": shipped.Server.With("listeners=PLAINTEXT://:9092,CONTROLLER://127.0.0.2:9093",
+		"one machine, chosen addresses": shipped.Server.With("listeners=PLAINTEXT://:9092,CONTROLLER://127.0.0.2:9093",
 			advertising("127.0.0.2:9093"), shippedList+"=127.0.0.2:9093,127.0.0.3:9093,127.0.0.4:9093"),
 
 		"a tunnel": shipped.Controller.With("listeners=CONTROLLER://localhost:9093",

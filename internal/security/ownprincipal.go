@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// OwnPrincipal returns the principal that a node has on the listener of a node with the same settings. A principal that a
-// Java class may choose is not known.
+// OwnPrincipal returns the principal that a node has on the listener of a node with the same settings. A principal
+// that a Java class may choose is not known.
 func OwnPrincipal(protocol, mechanismKey string, get Lookup) (_ Principal, known bool) {
 	builder, _, _ := get("principal.builder.class")
 	if builder != "" && builder != kafkaPackage+"authenticator.DefaultKafkaPrincipalBuilder" {
@@ -32,7 +32,7 @@ func OwnPrincipal(protocol, mechanismKey string, get Lookup) (_ Principal, known
 	return Principal{}, false
 }
 
-// principalOfKey returns the principal of the node's certificate. Among several keys, Kafka's choice depends on the peer.
+// principalOfKey returns the principal of the node's certificate. Among several keys, Kafka chooses by the peer.
 func principalOfKey(get Lookup) (_ Principal, known bool) {
 	stores, err := openStores(get, clientSide, new(warnings))
 	if err != nil || len(stores.newest.keys) != 1 {

@@ -94,7 +94,7 @@ func TestRouteInStaticQuorum(t *testing.T) {
 	}
 }
 
-// A Kafka broker with an outdated DNS cache fetches at a follower, and resolves the leader's name only if it reconnects.
+// A Kafka broker with an outdated DNS cache fetches at a follower, and resolves the name again only if it reconnects.
 func TestFollowerClosesMisdirectedConnection(t *testing.T) {
 	t.Parallel()
 	onFakeTime(t, func(t *testing.T) {
