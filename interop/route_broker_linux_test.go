@@ -64,7 +64,7 @@ func (c staticBroker) run(t *testing.T) {
 	for i := range voters {
 		n := c.newVoter(t, i+1)
 		byKstorage.format(t, n, "--kafka-version", "3.9") // so that a broker of each release can join
-		voters[i] = machines[i].startKstorage(t, n)
+		voters[i] = c.startVoter(t, machines[i], n)
 	}
 	leader := awaitLeaderOf(t, machines[0], voters[0].node)
 	m := machines[3]
@@ -78,7 +78,7 @@ func (c staticBroker) run(t *testing.T) {
 	broker := c.newBroker(t, 4)
 
 	if c.refused {
-		if r := auto(broker, "10s"); r.exit != 1 || !strings.Contains(r.stderr, "a leader that a broker of Kafka") {
+		if r := auto(broker, "10s"); r.exit != 1 || !strings.Contains(r.stderr, "addresses that a broker of Kafka") {
 			t.Fatalf("want a wait: %s", r)
 		}
 		c.requireFailure(t, m, kafka)
@@ -91,10 +91,18 @@ func (c staticBroker) run(t *testing.T) {
 	m.startRelease(t, kafka, broker).wait(t, started)
 	leader = awaitLeaderOf(t, machines[0], voters[0].node)
 	stopServers(t, voters[leader])
-	voters[leader] = machines[leader].startKstorage(t, voters[leader].node)
+	voters[leader] = c.startVoter(t, machines[leader], voters[leader].node)
 	if r := m.kstorage(t, broker, "status", "--brokers", "1", "--wait", "--timeout", "2m"); r.exit != 0 {
 		t.Errorf("the broker has not survived a restart of the leader: %s", r)
 	}
+}
+
+// startVoter runs Kafka where the broker reaches a follower, because ours would close that connection.
+func (c staticBroker) startVoter(t *testing.T, m machine, n *node) *server {
+	if c.onFollower {
+		return m.startKafka(t, n)
+	}
+	return m.startKstorage(t, n)
 }
 
 // followFix does what the first line of the refusal's fix says.
@@ -107,7 +115,7 @@ func (c staticBroker) followFix(t *testing.T, machines []machine, voters []*serv
 		edited := strings.Replace(readFile(t, s.node.config), "//localhost:", fmt.Sprintf("//kafka%d:", i+1), 1)
 		writeFile(t, s.node.config, edited)
 		stopServers(t, s)
-		voters[i] = machines[i].startKstorage(t, s.node)
+		voters[i] = c.startVoter(t, machines[i], s.node)
 		awaitLeaderOf(t, machines[i], s.node)
 	}
 }

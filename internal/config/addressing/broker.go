@@ -28,12 +28,17 @@ type BrokerRoute struct {
 	Responder  Responder
 }
 
-// NeedsResponder reports whether Fault depends on the responder at an advertised address. A voter that stays out of the
-// quorum is no matter of its broker, and the caller has reached the leader at its entry.
-func (r BrokerRoute) NeedsResponder() bool {
-	entry, isListed := r.File.Entries[r.LeaderID]
+// NeedsAdvertised reports whether Fault depends on the leader's advertised address. A voter is never held back for it,
+// because the quorum may need that voter.
+func (r BrokerRoute) NeedsAdvertised() bool {
+	_, isListed := r.File.Entries[r.LeaderID]
 	_, votes := r.File.Entries[r.File.NodeID]
-	return isListed && !votes && r.Advertised != "" && !Same(entry, r.Advertised)
+	return isListed && !votes
+}
+
+// NeedsResponder reports whether the advertised address is another one than the entry, which the caller has reached.
+func (r BrokerRoute) NeedsResponder() bool {
+	return r.Advertised != "" && !Same(r.File.Entries[r.LeaderID], r.Advertised)
 }
 
 // BrokerFault says why a Kafka broker does not run, or may not survive a change of the leader.
@@ -72,7 +77,7 @@ func (r BrokerRoute) Fault() *BrokerFault {
 		return fault
 	}
 	fault.Fix += "; check the other voters too"
-	// A follower keeps the connection, so the broker never returns to its list.
+	// Kafka's follower keeps the connection, so the broker never returns to its list.
 	fault.stopsNewer = r.Responder == Follower || (r.Responder == NoNode && !r.listMayReachLeader())
 	if fault.stopsNewer && r.Responder == NoNode {
 		fault.Fix += "\nor set controller.quorum.bootstrap.servers=" + strings.Join(addressesOf(r.File.Entries), ",") +

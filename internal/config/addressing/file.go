@@ -104,7 +104,7 @@ func (f File) voters() map[int32]string {
 func (f File) otherVoterAt(address string) (id int32, found bool) {
 	voters := f.voters()
 	for _, id := range slices.Sorted(maps.Keys(voters)) {
-		if id != f.NodeID && Same(voters[id], address) {
+		if id != f.NodeID && sameNode(voters[id], address) {
 			return id, true
 		}
 	}

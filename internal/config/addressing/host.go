@@ -27,6 +27,23 @@ func IsLoopback(address string) bool {
 // Same reports whether two addresses differ at most in the case of their hosts.
 func Same(a, b string) bool { return strings.EqualFold(a, b) }
 
+// sameNode reports whether one node responds at both addresses. 127.0.0.1 and ::1 may have a node each.
+func sameNode(a, b string) bool {
+	isSpelledOut := func(name, literal string) bool {
+		_, port := split(name)
+		isName := Same(name, net.JoinHostPort("localhost", port))
+		return isName && (literal == net.JoinHostPort("127.0.0.1", port) || literal == net.JoinHostPort("::1", port))
+	}
+	return Same(a, b) || isSpelledOut(a, b) || isSpelledOut(b, a)
+}
+
+// IsWildcard reports whether an address stands for all interfaces. A controller before Kafka 3.9 advertises nothing,
+// and registers such a listener as it is.
+func IsWildcard(address string) bool {
+	host, _ := split(address)
+	return net.ParseIP(host).IsUnspecified()
+}
+
 // split returns the host of an address in lower case, and its port.
 func split(address string) (host, port string) {
 	host, port, _ = net.SplitHostPort(address)

@@ -52,9 +52,10 @@ type report struct {
 	offer string // of a waiting node: see rendezvous.Message
 
 	// These are set if HasLeader is.
-	leader   string // its address
-	leaderID int32
-	epoch    raft.Epoch
+	leader     string // its address
+	leaderID   int32
+	epoch      raft.Epoch
+	advertises bool // the controller has named that address, which Kafka does from 3.9 on
 
 	hasRecords evidence.Fact // the node's metadata log has any
 }
@@ -115,7 +116,8 @@ func (r *report) setLeader(view raft.LeaderView) {
 	r.leaderID = int32(view.LeaderID)
 	r.epoch = view.Epoch
 	r.leader = r.address
-	if view.Endpoint.Host != "" {
+	r.advertises = view.Endpoint.Host != ""
+	if r.advertises {
 		r.leader = view.Endpoint.Address()
 	}
 }

@@ -32,7 +32,8 @@ type clusterView struct {
 	leader   string         // the address at which it responds
 	metadata *backup.Backup // the committed metadata; never nil
 
-	route *addressing.BrokerRoute // see leaderRead
+	route      *addressing.BrokerRoute // see leaderRead
+	advertises bool                    // see report
 
 	skipped     metadata.Skipped // what metadata lacks
 	isNewBroker bool             // in spite of that, it shows that no broker has had this node's id
@@ -49,6 +50,7 @@ func newClusterView(r report, log metadata.Outline, nodeID int32) clusterView {
 	header := snapshot.Header{ClusterID: r.ClusterID, Voters: log.Voters}
 	return clusterView{
 		leader:      r.leader,
+		advertises:  r.advertises,
 		metadata:    &backup.Backup{Snapshot: storedlog.Snapshot{Header: header, Image: log.Image}},
 		skipped:     log.Skipped,
 		isNewBroker: log.IsNewBroker(nodeID),

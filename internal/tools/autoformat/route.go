@@ -27,7 +27,9 @@ func (n *joiningNode) readWithRoute(ctx context.Context, r report) leaderRead {
 		return read
 	}
 	route := &addressing.BrokerRoute{File: n.Config.Addresses(), LeaderID: r.leaderID}
-	route.Advertised = n.askAdvertised(ctx, read)
+	if route.NeedsAdvertised() {
+		route.Advertised = n.askAdvertised(ctx, read)
+	}
 	if route.NeedsResponder() {
 		route.Responder = n.responderAt(ctx, route.Advertised, r)
 		// The guards need fresh metadata, and this read fails if another node has become the leader meanwhile.
@@ -76,7 +78,7 @@ func (n *joiningNode) judgeRoute(view clusterView) *problem.Problem {
 		return nil
 	}
 	return &problem.Problem{
-		What:  fmt.Sprintf("a leader that a broker of Kafka %v can use", release),
+		What:  fmt.Sprintf("addresses that a broker of Kafka %v can use", release),
 		Where: fault.What,
 		Fix:   fault.Fix + "\nafter a change of this node's configuration, run the command again",
 	}
@@ -96,7 +98,8 @@ func (n *joiningNode) warnOfAddresses(view clusterView) {
 		n.warn("%s; %s", fault.What, strings.ReplaceAll(fault.Fix, "\n", "; "))
 		return
 	}
-	if len(view.metadata.Header.Voters) > 0 || view.skipped.Voters {
+	isDynamic := len(view.metadata.Header.Voters) > 0 || view.skipped.Voters
+	if isDynamic || !view.advertises {
 		return
 	}
 	if address, voters := addressing.Shared(n.registeredAddresses(view.metadata.Image)); address != "" {

@@ -3,11 +3,11 @@ package client
 import (
 	"context"
 	"maps"
-	"net"
 	"slices"
 
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/hostport"
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
@@ -26,18 +26,11 @@ func (c *Cluster) listedAdvertised(asked Node, q *health.Quorum) evidence.Value[
 	}
 	advertised := health.Advertised{}
 	for _, m := range asked.members() {
-		if entries[m.ID] != "" && !isWildcard(m.Address) {
+		if entries[m.ID] != "" && !addressing.IsWildcard(m.Address) {
 			advertised[m.ID] = m.Address
 		}
 	}
 	return evidence.Of(advertised)
-}
-
-// isWildcard reports whether an address stands for all interfaces. A controller before Kafka 3.9 advertises nothing,
-// and registers such a listener as it is.
-func isWildcard(address string) bool {
-	host, _, _ := net.SplitHostPort(address)
-	return net.ParseIP(host).IsUnspecified()
 }
 
 // askAdvertised asks the leader. It reads the metadata log only if the leader's list of controllers is not enough. The
@@ -81,7 +74,7 @@ func (c *Cluster) registeredAdvertised(listener string, entries map[int32]string
 	for _, controller := range c.reader.Backup().Image.Controllers() {
 		e, found := controller.Endpoint(listener)
 		address := hostport.Join(e.Host, e.Port)
-		if found && entries[controller.ID] != "" && !isWildcard(address) {
+		if found && entries[controller.ID] != "" && !addressing.IsWildcard(address) {
 			advertised[controller.ID] = address
 		}
 	}

@@ -22,7 +22,11 @@ func (c *Cluster) routeWarnings(ctx context.Context, v *health.View) []string {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	route := addressing.BrokerRoute{File: server.Config.Addresses(), LeaderID: q.LeaderID}
-	route.Advertised = c.registeredAddress(ctx, q.LeaderID)
+	_, entries := q.Entries()
+	advertises := len(entries) > 0 // before Kafka 3.9, a leader names no address, and brokers fetch at its entry
+	if advertises && route.NeedsAdvertised() {
+		route.Advertised = c.registeredAddress(ctx, q.LeaderID)
+	}
 	if route.NeedsResponder() {
 		client := c.connections.open(nodeAt(route.Advertised))
 		defer client.Close()
