@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"kstorage/internal/base/hostport"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/config/addressing"
@@ -32,6 +31,9 @@ func NewClusterOfNode(o Options, conf *config.Config) *Cluster {
 	}
 	own.id, own.source = storedClusterID(conf)
 	o.Bootstrap, own.fallback = addressesOfNode(conf)
+	if own.id == "" && !mayJoinThroughList(conf) { // nothing would show that the fallback leads to another cluster
+		own.fallback = ""
+	}
 	c := NewCluster(o)
 	c.discovery.own = own
 	if own.fallback != "" { // it is not in Options.Bootstrap, so no survey warns of it
@@ -48,7 +50,8 @@ func addressesOfNode(conf *config.Config) (addresses []string, fallback string) 
 	}
 	addresses = remote.VoterAddresses(conf)
 	if len(addresses) == 0 {
-		addresses = []string{ownController(conf)}
+		own := conf.Addresses()
+		addresses = []string{addressing.OwnController(own.Advertised, own.Listener)}
 	}
 	for _, address := range addresses {
 		if addressing.Same(address, addressing.Shipped) {
@@ -58,17 +61,9 @@ func addressesOfNode(conf *config.Config) (addresses []string, fallback string) 
 	return addresses, list[0] // the node may be about to join the controller that is there
 }
 
-// ownController returns the address of the node itself.
-func ownController(conf *config.Config) string {
-	first := func(listeners []config.Listener) string {
-		for _, l := range listeners {
-			if l.Name == conf.ControllerListener() {
-				return hostport.Join(l.Host, l.Port)
-			}
-		}
-		return addressing.Shipped
-	}
-	return addressing.OwnController(first(conf.AdvertisedControllerListeners), first(conf.Listeners))
+// mayJoinThroughList reports whether a controller is known to be in no cluster yet, and has no static voters to join.
+func mayJoinThroughList(conf *config.Config) bool {
+	return len(conf.QuorumVoters) == 0 && metadataDir(conf).State == metaprops.Empty
 }
 
 // storedClusterID returns the cluster id of a node, and the file that has it. Both are "" if no readable file has one.
