@@ -142,7 +142,7 @@ func (w *levelWait) checkControllers(ctx context.Context) error {
 
 // routeVoters returns the voters at the addresses at which to ask them.
 func (w *levelWait) routeVoters(q *health.Quorum, voters []Node) (routed []Node) {
-	entries := staticEntries(q)
+	_, entries := q.Entries()
 	bootstrap := w.cluster.options.Bootstrap
 	allEntries := slices.Sorted(maps.Values(entries))
 	w.hintAtEntries = ""
@@ -156,18 +156,6 @@ func (w *levelWait) routeVoters(q *health.Quorum, voters []Node) (routed []Node)
 		}
 	}
 	return routed
-}
-
-// staticEntries returns the leader's controller.quorum.voters by id. It is empty for a dynamic quorum, and before Kafka
-// 3.9, where DescribeQuorum has no addresses.
-func staticEntries(q *health.Quorum) map[int32]string {
-	entries := map[int32]string{}
-	for _, v := range q.Voters {
-		if !q.Dynamic() && len(v.Endpoints) > 0 {
-			entries[v.NodeID] = v.Endpoints[0].Address()
-		}
-	}
-	return entries
 }
 
 // splitNodes returns the nodes that match, and the others.

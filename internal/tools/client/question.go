@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"kstorage/internal/base/nss"
@@ -167,6 +168,9 @@ func leaderlessStatus(ctx context.Context, c *Cluster, surveyErr error) (*health
 	outage := status.Outage
 	if gap := nss.Find(surveyErr); gap != nil && outage.Cause == health.AllSilent { // Kafka may be running well
 		status.Reason = "not checked, because " + gap.Reason()
+	}
+	if outage.Cause == health.LeaderUnusable && strings.Contains(outage.Fix, health.FixAddressesInLog) {
+		addFix(surveyErr, health.FixAddressesInLog)
 	}
 	if outage.Cause == health.AllSilent || outage.Cause == health.LeaderUnusable { // the survey has the exact reason
 		return status, surveyErr

@@ -184,10 +184,15 @@ func setFix(err error, fix string) {
 	}
 }
 
+// addFix adds a line to the advice of the first problem in err.
+func addFix(err error, line string) {
+	if p, isProblem := errors.AsType[*problem.Problem](err); isProblem {
+		p.Fix = strings.TrimPrefix(p.Fix+"\n"+line, "\n")
+	}
+}
+
 // maybeDone adds to the error of a change that the change may have been made. check says how to find out.
 func maybeDone(err error, check string) error {
-	if p, isProblem := errors.AsType[*problem.Problem](err); isProblem {
-		p.Fix = strings.TrimPrefix(p.Fix+"\nthe change may have been made anyway: "+check, "\n")
-	}
+	addFix(err, "the change may have been made anyway: "+check)
 	return err
 }

@@ -19,10 +19,13 @@ import (
 // throughController adds the nodes and partitions. leader is the active controller.
 func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 	v := s.view
-	for _, m := range leader.members() {
+	members := leader.members()
+	_, entries := v.Watch.Last.Entries()
+	for _, m := range members {
 		v.Node(m.ID).Controller = evidence.Yes()
 		v.Node(m.ID).ControllerAddress = evidence.Of(m.Address)
-		s.addresses[m.ID] = []Node{m} // on a combined node, the controller has the broker's file too
+		// On a combined node, the controller has the broker's file too.
+		s.addresses[m.ID] = []Node{m.routeAmong(members, entries, s.cluster.options.Bootstrap)}
 	}
 	s.addresses[leader.ID] = []Node{leader}
 	if err := s.readLog(ctx, v.Watch.Last); err != nil {

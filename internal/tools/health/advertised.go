@@ -21,18 +21,19 @@ type Advertised map[int32]string
 // newAddressesPage is the way out if the metadata log has addresses at which the voters do not reach each other.
 const newAddressesPage = `"If all controllers have new addresses" in ` + recoveryPage
 
-// fixAddressesInLog is a line of the fix for an outage. Only a leader reports the voter set, so a client cannot see
+// FixAddressesInLog is a line of the fix for an outage. Only a leader reports the voter set, so a client cannot see
 // whether that is the cause.
-const fixAddressesInLog = "if the voters of a dynamic quorum start, but exit or elect no leader, their log may have " +
-	"old or wrong addresses, such as localhost; corrected files are then not enough: see " + newAddressesPage
+const FixAddressesInLog = "only if you have started all voters of a dynamic quorum, and they exit or keep no leader: " +
+	"their log may have old or wrong addresses, such as localhost, which corrected files do not change; see " +
+	newAddressesPage
 
 // mayHaveWrongAddresses reports whether the addresses in the log may be the cause of an outage. A Kafka voter that
 // reaches itself at the address of another one may exit. The remaining ones have then loaded no metadata since their
-// start, although they have been in an election.
+// start, although they have been in an election. On one machine, each voter may lead for a moment.
 func (c *Census) mayHaveWrongAddresses(cause Cause) bool {
 	hasEpoch := func(contact Contact) bool { return numberOf(contact.Epoch) > 0 }
 	hasRestarted := c.Registered.IsUnknown() && slices.ContainsFunc(c.with(Running), hasEpoch)
-	return c.mayRefuseEachOther(cause) || (cause == ControllersDown && hasRestarted)
+	return c.mayRefuseEachOther(cause) || (hasRestarted && (cause == ControllersDown || cause == LeaderUnusable))
 }
 
 // Conflict returns why a static quorum with these addresses must not become dynamic, with the way out, or "".

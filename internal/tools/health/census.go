@@ -122,7 +122,7 @@ func (s *Status) AddCensus(c *Census) {
 		s.Outage.Fix += "\n" + formatMistakes()
 	}
 	if c.mayHaveWrongAddresses(s.Outage.Cause) {
-		s.Outage.Fix += "\n" + fixAddressesInLog
+		s.Outage.Fix += "\n" + FixAddressesInLog
 	}
 	if c.mayRefuseEachOther(s.Outage.Cause) {
 		s.Outage.Fix += "\n" + FixSecuredQuorum
