@@ -126,7 +126,7 @@ func TestReplacedTools(t *testing.T) {
 	d.write("compose.yaml", strings.Replace(string(text), image, "kafka", 1))
 	d.upAndStarted()
 	newTraffic(d.site, "localhost:9092").check("first")
-	if log := d.log("kafka"); !strings.Contains(log, "Found Kafka") {
+	if log := d.log("kafka"); !strings.Contains(log, "The files are for Apache Kafka") {
 		t.Errorf("kstorage has not formatted the volume:\n%s", log)
 	}
 }
