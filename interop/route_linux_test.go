@@ -153,7 +153,7 @@ func (c routeCase) check(t *testing.T, m machine, n *node, args ...string) {
 	t.Helper()
 	if c.warns {
 		r := m.kstorage(t, n, append(args, "--timeout", "2m")...)
-		if r.exit != 0 || !strings.Contains(r.stderr, "warning: node 1 leads, but advertises "+c.advertised) {
+		if r.exit != 0 || !strings.Contains(r.stderr, "WARNING: node 1 leads, but advertises "+c.advertised) {
 			t.Errorf("want success with a warning: %s", r)
 		}
 		return
