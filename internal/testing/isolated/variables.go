@@ -14,10 +14,10 @@ var kept = []string{
 	"HOME", "PATH", "PWD", "TMPDIR", "XDG_*", "LD_LIBRARY_PATH",
 
 	// The options of the tests.
-	"CI", "GITHUB_ACTIONS", "INTEROP_*", "RAPID_*", "ENGINE",
+	"CI", "GITHUB_ACTIONS", "INTEROP_*", "RAPID_*",
 
-	// What Go, Maven and Docker need to build and to download.
-	"GO*", "CGO_*", "CC", "NIX_*", "JAVA_HOME", "MAVEN_*", "DOCKER_*", "SSL_CERT_*", "*_PROXY", "*_proxy",
+	// What Go and Maven need to build and to download.
+	"GO*", "CGO_*", "CC", "NIX_*", "JAVA_HOME", "MAVEN_*", "SSL_CERT_*", "*_PROXY", "*_proxy",
 }
 
 // shadows is the directory with the scripts that hide those of an installed Kafka. Kafka's own directory stays on the
