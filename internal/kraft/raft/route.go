@@ -5,9 +5,9 @@ package raft
 // tries them in turn, the advertised one first, and keeps the one that serves a Fetch.
 //
 // Unlike Kafka, whose follower sends votes to the entry but fetches at the advertised address. If it cannot connect
-// there, it returns to controller.quorum.bootstrap.servers, or without that list to the entries. Before 4.2 it returns
-// to the entries in any case: see "Which address a node uses" in docs/design.md. Here, each refusal of the advertised
-// address would start an early pre-vote, and no leader would last.
+// there, it returns to controller.quorum.bootstrap.servers, and only before 4.2 to the entries: see
+// "Which address a node uses" in docs/design.md. Here, each refusal of the advertised address would start an early
+// pre-vote, and no leader would last.
 type leaderRoute struct {
 	usesEntry bool
 	confirmed bool // the leader has served a Fetch at the chosen address
