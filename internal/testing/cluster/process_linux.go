@@ -1,5 +1,9 @@
 package cluster
 
-import "syscall"
+import (
+	"cmp"
+	"syscall"
+)
 
-func endWithParent(a *syscall.SysProcAttr) { a.Pdeathsig = syscall.SIGKILL }
+// endWithParent keeps a signal that the caller has chosen, with which a process can clean up.
+func endWithParent(a *syscall.SysProcAttr) { a.Pdeathsig = cmp.Or(a.Pdeathsig, syscall.SIGKILL) }

@@ -27,8 +27,9 @@ const NameServer = "192.0.2.53"
 const CgroupVariable = "EXAMPLES_CGROUP"
 
 const (
-	home   = "/run/engine"
-	socket = "unix://" + home + "/docker.sock"
+	home     = "/run/engine"
+	dataRoot = home + "/data"
+	socket   = "unix://" + home + "/docker.sock"
 )
 
 var (
@@ -113,7 +114,7 @@ func (e *Engine) Log() string { return e.daemon.Tail() }
 
 func (e *Engine) startDaemon() error {
 	cgroup := os.Getenv(CgroupVariable)
-	cmd := exec.Command(e.programs.daemon, "--host", socket, "--data-root", home+"/data", "--log-level", "error",
+	cmd := exec.Command(e.programs.daemon, "--host", socket, "--data-root", dataRoot, "--log-level", "error",
 		"--cgroup-parent", "/"+cgroup, "--exec-opt", "native.cgroupdriver=cgroupfs")
 	cmd.Env = append(e.Env(), e.programs.libraries...)
 	cmd.Env = append(cmd.Env, CgroupVariable+"="+cgroup) // marks the daemon's processes as those of this test
@@ -130,6 +131,16 @@ func (e *Engine) startDaemon() error {
 	})
 	if err != nil || daemon.Ended() {
 		return errors.Join(err, daemon.Fault("has not started"))
+	}
+	return e.checkClient()
+}
+
+// checkClient returns an error unless the client uses this engine. A docker that is a link to Podman ignores
+// DOCKER_HOST, and would change the user's images and volumes.
+func (e *Engine) checkClient() error {
+	out, err := e.Command("info", "--format", "{{.DockerRootDir}}").Output()
+	if root := strings.TrimSpace(string(out)); err != nil || root != dataRoot {
+		return errors.Join(err, fmt.Errorf("%s does not use the test's engine: its data is in %q", e.programs.client, root))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // Programs says where Docker's programs are.
@@ -35,6 +36,7 @@ func Find() (Programs, error) {
 		for _, dir := range pluginDirs {
 			plugins = slices.Insert(plugins, 0, unpacked+dir)
 		}
+		p.libraries = []string{"LD_LIBRARY_PATH=" + strings.Join(libraryDirs(unpacked), ":")}
 	}
 	p.daemon = lookUp("dockerd", p.path)
 	p.client = lookUp("docker", p.path)
@@ -42,7 +44,7 @@ func Find() (Programs, error) {
 	// Only the installation of the package would create the link iptables.
 	if extensions, _ := filepath.Glob(unpacked + "/usr/lib/*/xtables"); unpacked != "" && len(extensions) > 0 {
 		p.iptables = unpacked + "/usr/sbin/xtables-nft-multi"
-		p.libraries = []string{"XTABLES_LIBDIR=" + extensions[0], "LD_LIBRARY_PATH=" + filepath.Dir(extensions[0])}
+		p.libraries = append(p.libraries, "XTABLES_LIBDIR="+extensions[0])
 	}
 	if p.daemon == "" || p.client == "" || p.iptables == "" {
 		return p, errors.New("needs dockerd, docker and iptables (Debian: apt-get install docker.io), " +
@@ -55,6 +57,13 @@ func Find() (Programs, error) {
 		}
 	}
 	return p, fmt.Errorf("needs docker-compose 2 or newer, on the PATH or in %s (conda-forge has it)", pluginDirs[0])
+}
+
+// libraryDirs returns the directories with the unpacked libraries. Debian 12 still has libdevmapper below /lib.
+func libraryDirs(unpacked string) []string {
+	belowLib, _ := filepath.Glob(unpacked + "/lib/*-linux-*") // the patterns are valid
+	belowUsr, _ := filepath.Glob(unpacked + "/usr/lib/*-linux-*")
+	return slices.Concat(belowLib, belowUsr)
 }
 
 // lookUp returns the path of a program, or "" if no directory has it.
