@@ -17,7 +17,8 @@ func (v *View) certificateObstacles(stopping int32) (obstacles []string) {
 	if !v.Votes(stopping) || hasFault {
 		return nil
 	}
-	// No faulty voter could stop before this one is repaired, so each would block the repair of the other.
+	// No faulty voter could stop before this one is repaired, so each would block the repair of the other. A voter that
+	// only lags or times out is not exempt, because --wait would sooner or later see a healthy one in that state.
 	if u := v.unreachable(stopping); u != nil && u.certain {
 		return nil
 	}
