@@ -84,7 +84,13 @@ func (s *site) try(script string) (printed string, failed bool) {
 
 // prelude notes each failed call in the file $0, because bash -e misses a failure before && or |. It also ends a call
 // that hangs, so that the test can still show the logs.
-const prelude = `call() { timeout 20m "$@" || { status=$?; : >"$0"; return $status; }; }
+//
+// tar exits with 1 if the running broker deletes an old segment meanwhile. recover checks the copy that it gets.
+const prelude = `call() {
+  timeout 20m "$@" && return || status=$?
+  [[ $status = 1 && " $* " = *" tar "* ]] || : >"$0"
+  return $status
+}
 docker() { call docker "$@"; }
 kubectl() { call kubectl "$@"; }
 sudo() { "$@"; }
