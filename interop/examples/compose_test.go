@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"kstorage/interop/examples/recipes"
+	"kstorage/interop/sweep"
 )
 
 var controllers = []string{"controller-1", "controller-2", "controller-3"}
@@ -98,6 +99,7 @@ func TestComposeWithKafkaControllers(t *testing.T) {
 }
 
 func TestGitHubWorkflow(t *testing.T) {
+	sweep.Only(t)
 	if ranOnEngine(t) {
 		return
 	}
