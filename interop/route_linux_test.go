@@ -236,7 +236,7 @@ func TestRouteBetweenStaticVoters(t *testing.T) {
 				s.wait(t, started)
 			}
 			for _, s := range servers {
-				requireYes(t, m.kstorage(t, s.node, "status", "--wait", "--timeout", "1m"))
+				m.kstorage(t, s.node, "status", "--wait", "--timeout", "1m").require(t, 0, "advertises .*, but listens on")
 			}
 		})
 	}
