@@ -106,7 +106,7 @@ type Batch struct {
 }
 
 // RequestID matches a response with its request. The core numbers the requests that it sends, the driver those that it
-// passes in. The two number spaces are independent.
+// passes in. The two number spaces are independent, and the core's numbers rise with each request.
 type RequestID uint64
 
 // Destination is where to send a request: a node, or a bootstrap server, which has the id -2, -3, .... Connections are

@@ -39,13 +39,14 @@ type Peers struct {
 	deliver func(raft.Input)
 
 	mu           sync.Mutex
-	peers        map[raft.NodeID]*peer  // by destination; only these deliver results
-	authFailures map[raft.NodeID]string // the last logged failure; a response deletes it
-	silent       map[raft.NodeID]Silent // destinations whose last request has failed
-	broken       reconnects             // addresses whose connections keep breaking
-	rotation     time.Duration          // the backoff of rotate
-	closed       bool                   // Close was called, so nothing is sent or delivered
-	running      sync.WaitGroup         // requests, and clients that are being closed
+	peers        map[raft.NodeID]*peer          // by destination; only these deliver results
+	authFailures map[raft.NodeID]string         // the last logged failure; a response deletes it
+	silent       map[raft.NodeID]Silent         // destinations whose last request has failed
+	ended        map[raft.NodeID]raft.RequestID // the newest request that has ended
+	broken       reconnects                     // addresses whose connections keep breaking
+	rotation     time.Duration                  // the backoff of rotate
+	closed       bool                           // Close was called, so nothing is sent or delivered
+	running      sync.WaitGroup                 // requests, and clients that are being closed
 }
 
 // peer is a destination at one address.
@@ -71,7 +72,7 @@ func NewPeers(self Self, dial DialFunc, log *slog.Logger, deliver func(raft.Inpu
 	return &Peers{
 		self: self, dial: dial, log: log, deliver: deliver,
 		peers: map[raft.NodeID]*peer{}, authFailures: map[raft.NodeID]string{}, silent: map[raft.NodeID]Silent{},
-		broken: reconnects{},
+		ended: map[raft.NodeID]raft.RequestID{}, broken: reconnects{},
 	}
 }
 
@@ -164,7 +165,11 @@ func (p *Peers) finish(to *peer, s raft.Send, tried bool, response kmsg.Response
 		in = raft.SendFailed{ID: s.ID, Reason: sendFailure(err)}
 	}
 	p.mu.Lock()
-	p.recordOutcome(s.To.NodeID, to.addr, err)
+	// An abandoned request can end after the one that has replaced it, and must not overwrite that newer outcome.
+	if s.ID >= p.ended[s.To.NodeID] {
+		p.ended[s.To.NodeID] = s.ID
+		p.recordOutcome(s.To.NodeID, to.addr, err)
+	}
 	if tried {
 		p.broken.recordOutcome(to.addr, err, time.Now())
 	}

@@ -157,6 +157,33 @@ func TestAbandonedRequestOnNewConnection(t *testing.T) {
 	})
 }
 
+// The goroutine of an abandoned request can be the last to report. The node has responded since, so it is not silent.
+func TestAbandonedRequestEndsLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, _ := newTestPeers(t, newSlowPeer(0).dial)
+		p.Send(to(2, "a", 2, vote()))
+		synctest.Wait()
+		p.finish(p.peers[2], to(2, "a", 1, fetch()), true, nil, net.ErrClosed)
+		if silent := p.Silent(); len(silent) != 0 {
+			t.Errorf("silent are %+v", silent)
+		}
+	})
+}
+
+// Elections can abandon each request before its timeout. The node that never responds must still be named.
+func TestOnlyAbandonedRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, _ := newTestPeers(t, newSlowPeer(time.Hour).dial)
+		p.Send(to(2, "a", 1, vote()))
+		pass(time.Second)
+		p.Send(to(2, "a", 2, vote()))
+		synctest.Wait()
+		if got, want := p.Silent(), []Silent{{ID: 2, Address: "a:1"}}; !reflect.DeepEqual(got, want) {
+			t.Errorf("silent are %+v", got)
+		}
+	})
+}
+
 // The cause of a failed set-up is known after the first request, and stays while later ones wait for the next set-up.
 func TestSetUpThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
