@@ -89,7 +89,7 @@ func TestCanStopThroughStaleBroker(t *testing.T) {
 
 	isCut.Store(true)
 	// The watch of this command outlasts the Fetch that was already waiting at the leader.
-	through(other, "kstorage status").require(t, 0, "^Healthy: .*, but broker 2 is down")
+	through(other, "kstorage status").require(t, 0, "^Healthy: .*, but broker 2 fetches no metadata")
 	stopServers(t, c.servers[3])
 	through(stale, "kstorage status --can-stop 2").require(t, 1, "cannot stop: .*is behind in the metadata log")
 	c.start(t, ofKafka, other)

@@ -168,9 +168,21 @@ func (s *Status) healthyReason(v *View, r Requirements) string {
 		reason += ", every broker" + which + " is up, and every partition is fully replicated"
 	}
 	if len(down) > 0 {
-		reason += ", but " + namedAre("broker", down) + " down"
+		reason += ", but " + v.describeSilent(down)
 	}
 	return reason
+}
+
+// describeSilent names brokers that do not fetch. Like outOfService, it does not call an unfenced one down.
+func (v *View) describeSilent(brokers []int32) string {
+	mayServe := func(id int32) bool { return v.Nodes[id].Unfenced.IsYes() }
+	switch {
+	case !slices.ContainsFunc(brokers, mayServe):
+		return namedAre("broker", brokers) + " down"
+	case len(brokers) == 1:
+		return problem.Named("broker", brokers) + " fetches no metadata"
+	}
+	return "the " + problem.Named("broker", brokers) + " fetch no metadata"
 }
 
 func (s *Status) addNodes(v *View) {

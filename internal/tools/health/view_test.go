@@ -202,9 +202,13 @@ func TestHealthyNamesWhatIsMissing(t *testing.T) {
 		cluster
 		Requirements
 	}{
-		", but broker 5 is down":         {cluster: cluster{brokers: ids(4, 5), down: ids(5)}},
-		", but the brokers 4,5 are down": {cluster: cluster{brokers: ids(4, 5), down: ids(4, 5)}},
-		", and there is no broker":       {Requirements: Requirements{Partitions: true}},
+		", but broker 5 is down":         {cluster: cluster{brokers: ids(4, 5), down: ids(5), fenced: ids(5)}},
+		", but the brokers 4,5 are down": {cluster: cluster{brokers: ids(4, 5), down: ids(4, 5), fenced: ids(4, 5)}},
+
+		", but broker 5 fetches no metadata":      {cluster: cluster{brokers: ids(4, 5), down: ids(5)}},
+		", but the brokers 4,5 fetch no metadata": {cluster: cluster{brokers: ids(4, 5), down: ids(4, 5), fenced: ids(4)}},
+
+		", and there is no broker": {Requirements: Requirements{Partitions: true}},
 	} {
 		test.voters = ids(1)
 		if s := NewStatus(test.view(), test.Requirements); !s.Healthy || s.Reason != "every voter is up and caught up"+want {
