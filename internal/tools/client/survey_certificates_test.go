@@ -2,15 +2,15 @@ package client
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/asn1"
-	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"kstorage/internal/testing/pki"
 )
@@ -20,18 +20,22 @@ func netscapeType(bits byte) pki.Option {
 	return pki.Extension(id, false, asn1.BitString{Bytes: []byte{bits}, BitLength: 8})
 }
 
+// validOnFakeTime makes a certificate valid in the year 2000, in which the clock of synctest starts.
+func validOnFakeTime(d *pki.Draft) { d.NotBefore = time.Unix(0, 0) }
+
 // TestCertificateOfOtherVoter gives voter 2 a certificate, and asks whether voter 1 can stop.
 func TestCertificateOfOtherVoter(t *testing.T) {
 	const rsaExchange = "ssl.cipher.suites=TLS_RSA_WITH_AES_128_GCM_SHA256"
 	const noSignature = "Kafka refuses the certificate of voter 2 at c2:1, because CN=node (certificate 1 of the chain) " +
 		"is not a server certificate: its key usage lacks digitalSignature (renew that certificate first"
-	ca := pki.Root("ca")
+	ca := pki.Root("ca", validOnFakeTime)
 	key := pki.WithKey(pki.Must(rsa.GenerateKey(rand.Reader, 2048)))
 	hosts := pki.Hosts("b4", "b5", "b6", "c1", "c2", "c3")
-	issue := func(option pki.Option) *pki.Certificate { return ca.Issue("node", key, hosts, option) }
+	issue := func(option pki.Option) *pki.Certificate { return ca.Issue("node", key, hosts, validOnFakeTime, option) }
 	good := issue(func(d *pki.Draft) { d.KeyUsage = x509.KeyUsageDigitalSignature })
 	unsigning := issue(pki.OnlyEncipherment)
-	signedAgain := pki.Root("ca", pki.WithKey(ca.Key))
+	signedAgain := pki.Root("ca", validOnFakeTime, pki.WithKey(ca.Key))
+	otherSerial := signedAgain.Issue("node", key, hosts, validOnFakeTime, pki.IssuerAlways)
 
 	for name, test := range map[string]struct {
 		certificate *pki.Certificate
@@ -46,7 +50,7 @@ func TestCertificateOfOtherVoter(t *testing.T) {
 		"nsCertType server":               {certificate: issue(netscapeType(0x40))},
 		"a trusted leaf":                  {certificate: unsigning, trusted: unsigning},
 		"RSA key exchange":                {certificate: unsigning, setting: rsaExchange},
-		"another serial number of the CA": {certificate: signedAgain.Issue("node", key, hosts, pki.IssuerAlways)},
+		"another serial number of the CA": {certificate: otherSerial},
 		"RSA key exchange that is not chosen": {certificate: unsigning, no: noSignature,
 			setting: rsaExchange + ",TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"},
 	} {
@@ -62,19 +66,17 @@ func TestCertificateOfOtherVoter(t *testing.T) {
 		}
 		for _, bootstrap := range []string{"c1:1", "b4:1"} {
 			t.Run(name+" at "+bootstrap, func(t *testing.T) {
-				t.Parallel()
-				m := newModel(t)
-				addresses := listenWithTLS(t, m.network(), certificates)
-				c := m.client(nil, bootstrap)
-				c.options.Settings = settings
-				c.options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-					return new(net.Dialer).DialContext(ctx, "tcp", addresses[address])
-				}
-				v, _ := StopQuestion{NodeID: 1}.Ask(t.Context(), c)
-				checkVerdict(t, name, v, test.no)
-				if v.Status != nil && !v.Status.Healthy {
-					t.Errorf("unhealthy: %s", v.Status.Reason)
-				}
+				synctest.Test(t, func(t *testing.T) {
+					m := newModel(t)
+					c := m.client(nil, bootstrap)
+					c.options.Settings = settings
+					c.options.Dial = dialWithTLS(m.network(), certificates)
+					v, _ := StopQuestion{NodeID: 1}.Ask(t.Context(), c)
+					checkVerdict(t, name, v, test.no)
+					if v.Status != nil && !v.Status.Healthy {
+						t.Errorf("unhealthy: %s", v.Status.Reason)
+					}
+				})
 			})
 		}
 	}

@@ -11,37 +11,37 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"kstorage/internal/kraft/wire"
 )
 
-// listenWithTLS serves nodes, those in certificates with TLS, and returns the real address of each. A pipe would not
-// do, because both sides of a failing handshake write at once.
-func listenWithTLS(t *testing.T, nodes network, certificates map[string]tls.Certificate) map[string]string {
-	addresses := map[string]string{}
-	for address := range nodes {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+// dialWithTLS connects to nodes in memory. Those in certificates speak TLS.
+func dialWithTLS(nodes network, certificates map[string]tls.Certificate) wire.DialFunc {
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		node, err := nodes.dial(ctx, address)
 		if err != nil {
-			t.Fatal(err)
+			return nil, err
 		}
-		t.Cleanup(func() { listener.Close() })
-		addresses[address] = listener.Addr().String()
+		client, server := bufferedPipe()
 		if certificate, ok := certificates[address]; ok {
 			suites := []uint16{tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_128_GCM_SHA256} // of TLS 1.2
-			listener = tls.NewListener(listener, &tls.Config{Certificates: []tls.Certificate{certificate}, CipherSuites: suites})
+			server = tls.Server(server, &tls.Config{Certificates: []tls.Certificate{certificate}, CipherSuites: suites})
 		}
-		go func() {
-			for {
-				client, err := listener.Accept()
-				if err != nil {
-					return
-				}
-				node, _ := nodes.dial(context.Background(), address)
-				go relay(client, node)
-				go relay(node, client)
-			}
-		}()
+		go relay(server, node)
+		go relay(node, server)
+		return client, nil
 	}
-	return addresses
+}
+
+// bufferedPipe holds one write in each direction, because both sides of a failing handshake write at once.
+func bufferedPipe() (client, server net.Conn) {
+	client, nearClient := net.Pipe()
+	server, nearServer := net.Pipe()
+	go relay(nearClient, nearServer)
+	go relay(nearServer, nearClient)
+	return client, server
 }
 
 func relay(to, from net.Conn) {
@@ -81,23 +81,21 @@ func TestProbesOfClientWithTLS(t *testing.T) {
 		"the same, asked at a controller": {"c1:1", []tls.Certificate{trusted, trusted, foreign}, "c3:1: TLS", true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			certificates := map[string]tls.Certificate{"b4:1": trusted, "b5:1": trusted, "b6:1": trusted}
-			for i, certificate := range test.controllers {
-				certificates[[]string{"c1:1", "c2:1", "c3:1"}[i]] = certificate
-			}
-			m := newModel(t)
-			addresses := listenWithTLS(t, m.network(), certificates)
-			c := m.client(nil, test.bootstrap)
-			c.options.Settings = settings
-			c.options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-				return new(net.Dialer).DialContext(ctx, "tcp", addresses[address])
-			}
-			v, _ := StopQuestion{NodeID: 1}.Ask(t.Context(), c)
-			checkVerdict(t, name, v, test.no)
-			if (len(v.Warnings) > 0) != test.warns {
-				t.Errorf("warnings %q", v.Warnings)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				certificates := map[string]tls.Certificate{"b4:1": trusted, "b5:1": trusted, "b6:1": trusted}
+				for i, certificate := range test.controllers {
+					certificates[[]string{"c1:1", "c2:1", "c3:1"}[i]] = certificate
+				}
+				m := newModel(t)
+				c := m.client(nil, test.bootstrap)
+				c.options.Settings = settings
+				c.options.Dial = dialWithTLS(m.network(), certificates)
+				v, _ := StopQuestion{NodeID: 1}.Ask(t.Context(), c)
+				checkVerdict(t, name, v, test.no)
+				if (len(v.Warnings) > 0) != test.warns {
+					t.Errorf("warnings %q", v.Warnings)
+				}
+			})
 		})
 	}
 }
