@@ -81,16 +81,17 @@ func TestComposeRecovery(t *testing.T) {
 	d := newDocker(t)
 	page := d.blocks("Recover in Compose")
 	client := newTraffic(d.site, "localhost:9092")
-	loseVolumes := func() {
-		d.loseVolumes("controller-2", "controller-3")
-		d.sh("docker compose up -d")
-	}
 	d.sh("docker compose up --wait")
 	client.check("first")
 	d.requireBackup("Back up in Compose")
 	brokerStart := d.inspect("broker", ".State.StartedAt")
 
-	loseVolumes()
+	// The broker pauses until the voters have caught up. Otherwise one slow fsync could leave the survivor behind it.
+	d.signal("broker", syscall.SIGSTOP)
+	d.sh("docker compose exec controller-1 kstorage status --voters 3 --wait")
+	d.loseVolumes("controller-2", "controller-3")
+	d.signal("broker", syscall.SIGCONT)
+	d.sh("docker compose up -d")
 	d.awaitLostMajority(page[statusBlock])
 	option := d.clusterIDOf(d.sh(page[planBlock]))
 	requireVoters(t, d.sh(confirmed(page[confirmBlock], option)), "1", "2", "3")
@@ -101,7 +102,8 @@ func TestComposeRecovery(t *testing.T) {
 	newest := newTraffic(d.site, "localhost:9092")
 	newest.topic = "newest"
 	newest.check("first")
-	loseVolumes()
+	d.loseVolumes("controller-2", "controller-3")
+	d.sh("docker compose up -d")
 	out, failed := d.try(page[planBlock])
 	t.Log(out)
 	if !failed || !strings.Contains(out, "broker 100") {
