@@ -27,7 +27,8 @@ func IsLoopback(address string) bool {
 // Same reports whether two addresses differ at most in the case of their hosts.
 func Same(a, b string) bool { return strings.EqualFold(a, b) }
 
-// sameNode reports whether one node responds at both addresses. 127.0.0.1 and ::1 may have a node each.
+// sameNode reports whether one node responds at both addresses. A match leads to a warning or a refusal, so unlike
+// leadAlike it keeps 127.0.0.1 and ::1 apart, which may have a node each.
 func sameNode(a, b string) bool {
 	isSpelledOut := func(name, literal string) bool {
 		_, port := split(name)
