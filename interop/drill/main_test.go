@@ -22,17 +22,13 @@
 package drill
 
 import (
-	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
-	"regexp"
-	"strings"
-	"syscall"
 	"testing"
 
 	"kstorage/internal/testing/programs"
 	"kstorage/interop/kafkajars"
+	"kstorage/interop/namespaces"
 )
 
 // The outer process passes these to the one in the namespaces.
@@ -43,11 +39,11 @@ var (
 	logs    = os.Getenv("DRILL_LOGS")    // the directory for the logs
 )
 
-func inNamespaces() bool { return os.Getpid() == 1 && scratch != "" }
+func inNamespaces() bool { return namespaces.Inside() }
 
 // runInNamespaces runs the test in a process with its own namespaces, and reports that result.
 func runInNamespaces(t *testing.T, p plan) {
-	requireNamespaces(t)
+	namespaces.Require(t)
 	t.Parallel()
 	dir := t.TempDir()
 	kafka, err := kafkajars.Version("../pom.xml", p.release) // the namespaces have no route to Maven's repository
@@ -62,39 +58,8 @@ func runInNamespaces(t *testing.T, p plan) {
 		t.Fatal(err)
 	}
 
-	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-	cmd := unshare(os.Args[0], "-test.v", "-test.run="+pattern, fmt.Sprint("-seed=", p.seed), "-seeds=1")
-	cmd.Env = append(os.Environ(),
+	cmd := namespaces.TestCommand(t, fmt.Sprint("-seed=", p.seed), "-seeds=1")
+	cmd.Env = append(cmd.Env,
 		"DRILL_PROGRAM="+kstorage, "DRILL_JARS="+kafka, "DRILL_SCRATCH="+dir, "DRILL_LOGS="+t.ArtifactDir())
-	out, err := cmd.CombinedOutput()
-	t.Logf("in the namespaces:\n%s", out)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !strings.Contains(string(out), "--- PASS: "+t.Name()+" ") {
-		t.Fatal("the test has not run")
-	}
-}
-
-// requireNamespaces tries what a drill needs from the kernel.
-func requireNamespaces(t *testing.T) {
-	const script = `ip link add bridge0 type bridge; ip link add veth0 type veth peer name veth1; nsenter --version
-		mount -t overlay -o lowerdir=/usr:/etc overlay /tmp`
-	out, err := unshare("sh", "-ec", script).CombinedOutput()
-	if err == nil {
-		return
-	}
-	reason := fmt.Sprintf("needs root, util-linux, mount and iproute2, to create namespaces: %s",
-		cmp.Or(strings.TrimSpace(string(out)), err.Error()))
-	if os.Getenv("GITHUB_ACTIONS") == "true" {
-		t.Fatal(reason) // the workflows provide the privileges
-	}
-	t.Skip(reason)
-}
-
-func unshare(args ...string) *exec.Cmd {
-	options := []string{"--net", "--mount", "--pid", "--kill-child", "--mount-proc"}
-	cmd := exec.Command("unshare", append(options, args...)...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	return cmd
+	namespaces.RequirePass(t, cmd)
 }

@@ -23,15 +23,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"strconv"
-	"strings"
-	"syscall"
 	"testing"
 
 	"kstorage/internal/testing/programs"
 	"kstorage/interop/kafkajars"
+	"kstorage/interop/namespaces"
 )
 
 // The outer process passes these to those in the namespaces.
@@ -44,7 +42,7 @@ var (
 
 var unavailable error // why the tests cannot run
 
-func inNamespaces() bool { return os.Getppid() == 1 && scratch != "" }
+func inNamespaces() bool { return namespaces.Inside() }
 
 func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) == "kubectl" {
@@ -62,16 +60,7 @@ func TestMain(m *testing.M) {
 
 // runOuter prepares what the tests need, and runs them.
 func runOuter(m *testing.M) error {
-	unavailable = checkTools()
-	if unavailable != nil && os.Getenv("CI") == "true" {
-		return unavailable // .ci/run installs them
-	}
-	if unavailable == nil {
-		unavailable = checkNamespaces()
-	}
-	if unavailable != nil && os.Getenv("GITHUB_ACTIONS") == "true" {
-		return unavailable // the workflows provide the privileges
-	}
+	unavailable = namespaces.Check()
 	if unavailable != nil {
 		m.Run()
 		return nil
@@ -90,25 +79,6 @@ func runOuter(m *testing.M) error {
 		return err
 	}
 	m.Run()
-	return nil
-}
-
-func checkTools() error {
-	for _, name := range []string{"unshare", "nsenter", "mount", "ip"} {
-		if _, err := exec.LookPath(name); err != nil {
-			return fmt.Errorf("needs %s (Debian: apt-get install util-linux mount iproute2)", name)
-		}
-	}
-	return nil
-}
-
-// checkNamespaces tries what a container needs from the kernel.
-func checkNamespaces() error {
-	const script = `ip link add bridge0 type bridge; ip link add veth0 type veth peer name veth1
-		mount -t overlay -o lowerdir=/usr:/etc overlay /tmp`
-	if out, err := unshare("sh", "-ec", script).CombinedOutput(); err != nil {
-		return fmt.Errorf("needs root, to create namespaces, a bridge and mounts: %w: %q", err, out)
-	}
 	return nil
 }
 
@@ -132,14 +102,6 @@ func limitParallel() error {
 	return parallel.Set(strconv.Itoa(min(parallel.Get().(int), runtime.NumCPU())))
 }
 
-// unshare returns a command that runs in new namespaces. Their first process is a shell, which reaps orphans.
-func unshare(args ...string) *exec.Cmd {
-	options := []string{"--net", "--mount", "--pid", "--kill-child", "--mount-proc", "sh", "-c", `"$@"; exit`, "sh"}
-	cmd := exec.Command("unshare", append(options, args...)...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	return cmd
-}
-
 // ranInNamespaces runs the test in a process with its own namespaces, reports that result, and returns true. In that
 // process it returns false, and the test goes on.
 func ranInNamespaces(t *testing.T) bool {
@@ -147,9 +109,7 @@ func ranInNamespaces(t *testing.T) bool {
 	if inNamespaces() {
 		return false
 	}
-	if unavailable != nil {
-		t.Skip(unavailable)
-	}
+	namespaces.Require(t)
 	t.Parallel()
 	requirePass(t, testCommand(t))
 	return true
@@ -157,22 +117,14 @@ func ranInNamespaces(t *testing.T) bool {
 
 // testCommand returns the command that runs the test in new namespaces.
 func testCommand(t *testing.T) *exec.Cmd {
-	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-	cmd := unshare(os.Args[0], "-test.v", "-test.run="+pattern)
+	cmd := namespaces.TestCommand(t)
 	// Only this process may remove the directory. In the namespaces, directories of the machine are mounted below it.
-	cmd.Env = append(os.Environ(), "EXAMPLES_PROGRAM="+program, "EXAMPLES_JARS="+jars, "EXAMPLES_SCRATCH="+t.TempDir())
+	cmd.Env = append(cmd.Env, "EXAMPLES_PROGRAM="+program, "EXAMPLES_JARS="+jars, "EXAMPLES_SCRATCH="+t.TempDir())
 	return cmd
 }
 
 // requirePass runs a command of testCommand.
 func requirePass(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
-	out, err := cmd.CombinedOutput()
-	t.Logf("in the namespaces:\n%s", out)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !strings.Contains(string(out), "--- PASS: "+t.Name()+" ") {
-		t.Fatal("the test has not run")
-	}
+	namespaces.RequirePass(t, cmd)
 }
