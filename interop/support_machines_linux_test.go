@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -14,6 +15,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"kstorage/interop/namespaces"
 )
 
 // machine has its own network, host name and name resolution. It shares all other files with the test.
@@ -21,20 +24,10 @@ type machine struct {
 	pid string // of the process that keeps the namespaces
 }
 
-// requireMachines tries what machines need from the kernel.
+// requireMachines skips the test if it cannot create machines.
 func requireMachines(t *testing.T) {
 	t.Helper()
-	const script = `ip link add veth0 type veth peer name veth1; nsenter --version
-		mount -t overlay -o lowerdir=/usr:/etc overlay /tmp`
-	out, err := exec.Command("unshare", "--net", "--mount", "--uts", "sh", "-ec", script).CombinedOutput()
-	if err == nil {
-		return
-	}
-	const reason = "needs root, util-linux, mount and iproute2, to create namespaces: %v: %s"
-	if os.Getenv("GITHUB_ACTIONS") == "true" {
-		t.Fatalf(reason, err, out) // the workflows provide the privileges
-	}
-	t.Skipf(reason, err, out)
+	namespaces.Require(t)
 }
 
 // newMachine starts a machine that resolves localhost and the lines in hosts. Its DNS servers are 127.0.0.2 and
@@ -58,6 +51,15 @@ func newMachine(t *testing.T, hosts string) machine {
 	return machine{strconv.Itoa(holder.PID())}
 }
 
+// setNames gives the machine a host name, and replaces its /etc/hosts with localhost and the lines in hosts. A running
+// process may keep the old names for some seconds.
+func (m machine) setNames(t *testing.T, hostName, hosts string) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "hosts")
+	writeFile(t, path, "127.0.0.1 localhost\n"+hosts+"\n")
+	m.shell(t, `echo "$1" >/proc/sys/kernel/hostname; mount --bind "$2" /etc/hosts`, hostName, path)
+}
+
 // connect links two machines, and gives them these addresses of one /24 network.
 func (m machine) connect(t *testing.T, ip string, other machine, otherIP string) {
 	t.Helper()
@@ -71,9 +73,10 @@ func (m machine) enter(command ...string) []string {
 	return slices.Concat([]string{"--target", m.pid, "--net", "--mount", "--uts"}, command)
 }
 
-func (m machine) shell(t *testing.T, script string) {
+func (m machine) shell(t *testing.T, script string, args ...string) {
 	t.Helper()
-	if r := runCommand(t, "nsenter", "", nil, m.enter("sh", "-ec", script)...); r.exit != 0 {
+	command := append(m.enter("sh", "-ec", script, "sh"), args...)
+	if r := runCommand(t, "nsenter", "", nil, command...); r.exit != 0 {
 		t.Fatal(r)
 	}
 }

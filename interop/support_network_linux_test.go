@@ -9,7 +9,7 @@ import (
 )
 
 // newNetwork starts machines that reach each other through a bridge. Machine i of the result has the name kafka<i+1>,
-// which all of them resolve, and the address networkIP(i+1).
+// which all of them resolve, and the address networkIP(i+1). machine.setNames changes the names.
 func newNetwork(t *testing.T, count int) (machines []machine) {
 	t.Helper()
 	var hosts []string
