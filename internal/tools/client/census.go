@@ -37,7 +37,7 @@ func takeCensus(ctx context.Context, c *Cluster) *health.Census {
 		contacts:   map[string]health.Contact{},
 		registered: map[string]int32{},
 	}
-	for _, address := range c.options.Bootstrap {
+	for _, address := range c.discovery.own.withCheckedFallback(c.options.Bootstrap) {
 		s.requests.Go(func() {
 			for _, target := range c.connections.resolve(ctx, address) {
 				s.visit(ctx, nodeAt(address), target)

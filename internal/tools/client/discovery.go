@@ -35,9 +35,17 @@ type discovery struct {
 	needsQuorum bool // the command describes the quorum, so find passes over the brokers that use ZooKeeper
 }
 
-// find returns the first node at the bootstrap addresses that responds. It waits for a slow node only if no other
-// responds at once.
+// find returns the first node at the bootstrap addresses that responds.
 func (d *discovery) find(ctx context.Context) (Node, error) {
+	n, err := d.findQuickest(ctx)
+	if err != nil && !d.accepted {
+		err = d.own.explainIfAbsent(err)
+	}
+	return n, err
+}
+
+// findQuickest waits for a slow node only if no other responds at once.
+func (d *discovery) findQuickest(ctx context.Context) (Node, error) {
 	hasChoice := len(d.bootstrap) > 1 || d.connections.countIPs(ctx, d.bootstrap[0]) > 1
 	if hasChoice {
 		n, err := d.findWithin(ctx, slowAfter)
@@ -71,7 +79,7 @@ func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, 
 			return Node{}, err
 		}
 		if other, isForeign := errors.AsType[foreignClusterError](err); isForeign {
-			errs = append(errs, d.own.explain(address, other))
+			errs = append(errs, d.own.explain(other))
 			continue
 		}
 		if remote.Classify(err).Cause == remote.TimedOut {

@@ -56,11 +56,14 @@ func (d *discovery) explainUnreached(ctx context.Context, leader Node, err error
 	return &problem.Problem{Where: cause.Text, Fix: strings.TrimSpace(f.Fix.Node + "\n" + fix), Err: cause}
 }
 
-// misdirected returns why this machine does not reach a leader that the cluster names, if the leader's address is the
-// reason for err. The cluster may then be healthy.
+// misdirected returns why this machine does not reach a leader, if an address or a cluster id is the reason for err.
+// The cluster may then be healthy.
 func misdirected(err error) (why string, is bool) {
 	if address, ok := errors.AsType[*remote.AddressError](err); ok {
 		return address.Text, true
+	}
+	if only, ok := errors.AsType[onlyForeignError](err); ok {
+		return only.Error(), true
 	}
 	if remote.IsOtherCluster(err) {
 		return "another cluster responds at the leader's advertised address", true

@@ -1,10 +1,10 @@
 package client
 
 import (
-	"fmt"
+	"cmp"
+	"path/filepath"
 	"slices"
 
-	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/tools/remote"
@@ -20,6 +20,8 @@ type ownCluster struct {
 	source   string // the file, or the address, that has shown id
 	setting  string // has the bootstrap addresses
 	fallback string // the shipped list, if other addresses are asked first
+
+	fallbackIsOwn bool // the fallback has last shown id
 }
 
 // NewClusterOfNode is NewCluster for the cluster to which a node belongs. It takes Options.Bootstrap from the node's
@@ -74,16 +76,12 @@ func storedClusterID(conf *config.Config) (id, file string) {
 		dir := metaprops.Load([]string{path}, "", nil).Dirs[0]
 		isOwn := dir.State == metaprops.Formatted && dir.Properties.NodeID == conf.NodeID
 		if isOwn && dir.Properties.ClusterID != "" {
-			return dir.Properties.ClusterID, dir.File()
+			absolute, _ := filepath.Abs(dir.File()) // a relative path may lead to a leftover in the working directory
+			return dir.Properties.ClusterID, cmp.Or(absolute, dir.File())
 		}
 	}
 	return "", ""
 }
-
-// foreignClusterError is the id of a cluster that is not the node's.
-type foreignClusterError string
-
-func (e foreignClusterError) Error() string { return "it belongs to the cluster " + string(e) }
 
 // admit returns a foreignClusterError if n, at a bootstrap address, has described another cluster. Without a stored id,
 // the node's own controllers show it, so that a later attempt does not go on in the cluster at the fallback.
@@ -94,25 +92,22 @@ func (o *ownCluster) admit(n Node) error {
 		o.id = id
 		o.source = n.Address
 	}
+	if n.Address == o.fallback {
+		o.fallbackIsOwn = id != "" && id == o.id
+	}
 	if o.id == "" || id == "" || id == o.id {
 		return nil
 	}
-	return foreignClusterError(id)
+	return foreignClusterError{address: n.Address, id: id}
 }
 
 // isUnchecked reports whether an address is the fallback, and nothing would show that it leads to another cluster.
 func (o *ownCluster) isUnchecked(address string) bool { return address == o.fallback && o.id == "" }
 
-// explain returns the problem for a bootstrap address that leads to another cluster.
-func (o *ownCluster) explain(address string, other foreignClusterError) *problem.Problem {
-	fix := "list the controllers of the node's cluster in " + o.setting
-	if address == o.fallback {
-		fix = "start the controllers of the node's cluster, or list those that run in " + o.setting
+// withCheckedFallback adds the fallback to addresses, if it has shown the id of the node's cluster.
+func (o *ownCluster) withCheckedFallback(addresses []string) []string {
+	if !o.fallbackIsOwn {
+		return addresses
 	}
-	return &problem.Problem{
-		What:  fmt.Sprintf("%s belongs to the cluster %s, which is not the node's cluster", address, string(other)),
-		Where: fmt.Sprintf("%s has the cluster id %s", o.source, o.id),
-		Fix: fmt.Sprintf("%s\nonly if the command is meant for the cluster %s, add --bootstrap-controller %s",
-			fix, string(other), address),
-	}
+	return slices.Concat(addresses, []string{o.fallback})
 }

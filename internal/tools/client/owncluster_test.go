@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,9 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/testing/shipped"
+	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
 
@@ -167,5 +170,70 @@ func TestShippedListGetsNoWarning(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// Controller 1 is stopped, and its directory has another cluster id than the other voters.
+func TestOnlyAnotherClusterID(t *testing.T) {
+	file := shipped.Controller.With("controller.quorum.bootstrap.servers=c1:1,c2:1,c3:1")
+	for _, waits := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			nodes := newModel(t).network()
+			delete(nodes, "c1:1")
+			v, err := HealthQuestion{Wait: waits}.Ask(t.Context(), clientOfFile(t, nodes, file, metaOf(1, "leftover")))
+			p, isProblem := errors.AsType[*problem.Problem](err)
+			if v.Good || !isProblem || len(problem.All(err)) != 1 {
+				t.Fatalf("%+v: %v", v, err)
+			}
+			text := v.Status.Reason + p.Error() + p.Fix
+			for part, count := range map[string]int{
+				"c2:1, c3:1 belong to the cluster": 1, "formatted with another cluster id": 1, "leader": 0, "c1:1": 0,
+			} {
+				if strings.Count(text, part) != count {
+					t.Errorf("want %q %d times in %s", part, count, text)
+				}
+			}
+		})
+	}
+}
+
+func TestWaitForOwnClusterBesideAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		second := &loneController{clusterID: "second", port: 9193}
+		closes := func([]byte) []byte { return nil }
+		nodes := network{
+			addressing.Shipped: (&loneController{clusterID: "first", port: 9093}).serve(t),
+			"localhost:9193":   until(time.Now().Add(2*time.Second), closes, second.serve(t)),
+		}
+		file := shipped.Broker.With("controller.quorum.bootstrap.servers=localhost:9093,localhost:9193")
+		c := clientOfFile(t, nodes, file, metaOf(2, "second"))
+		if _, err := c.Features().Update(t.Context(), groupVersion, Upgrade, false); err != nil || second.updates != 1 {
+			t.Errorf("%d updates: %v", second.updates, err)
+		}
+	})
+}
+
+func TestStoredClusterIDHasAbsolutePath(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("meta.properties", []byte(metaOf(1, "first")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if id, file := storedClusterID(&config.Config{NodeID: 1, MetadataLogDir: "."}); id != "first" || !filepath.IsAbs(file) {
+		t.Errorf("%s has %q", file, id)
+	}
+}
+
+// The node is stopped, and the controller at the shipped address has no leader.
+func TestCensusAsksShippedListOfOwnCluster(t *testing.T) {
+	for id, wantAsked := range map[string]bool{"first": true, "second": false} {
+		synctest.Test(t, func(t *testing.T) {
+			nodes := network{addressing.Shipped: (&loneController{clusterID: "first", port: 9093, leaderless: true}).serve(t)}
+			c := clientOfFile(t, nodes, movedController, metaOf(1, id))
+			HealthQuestion{}.Ask(t.Context(), c)
+			isShipped := func(contact health.Contact) bool { return contact.Address == addressing.Shipped }
+			if contacts := takeCensus(t.Context(), c).Contacts; slices.ContainsFunc(contacts, isShipped) != wantAsked {
+				t.Errorf("a node of the cluster %s: %+v", id, contacts)
+			}
+		})
 	}
 }

@@ -53,6 +53,9 @@ type retryPolicy struct {
 
 // limit returns how long to retry after an error. Of joined errors, the most hopeful one counts.
 func (p retryPolicy) limit(err error) retryLimit {
+	if only, isOnlyForeign := errors.AsType[onlyForeignError](err); isOnlyForeign {
+		return p.limit(only.failures) // the node's cluster may still start at the other addresses
+	}
 	longest := noRetry
 	for _, e := range problem.All(err) {
 		if isClosedInLogin(e) && !p.outlastsRestarts {

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
 
@@ -38,24 +39,28 @@ type addressReport struct {
 	bootstrap string // leads to the server, and perhaps to others
 	err       error  // of the last request, or nil if the server has described the quorum
 
-	hidesLeader bool // it lists no leader, and the user may not ask whether it follows an unregistered one
+	namedLeader int32 // the active controller that it lists, or unknownID
+	hidesLeader bool  // it lists no leader, and the user may not ask whether it follows an unregistered one
 }
 
 func newAddressReport(bootstrap, target string) addressReport {
-	return addressReport{bootstrap: bootstrap, Address: health.Address{
+	return addressReport{bootstrap: bootstrap, namedLeader: unknownID, Address: health.Address{
 		Address:   target,
 		ClusterID: evidence.Missing[string]("the address %s does not respond, or reports no cluster id", target),
 		Quorum:    evidence.Missing[*health.Quorum]("the node at %s reaches no leader", target),
 	}}
 }
 
-// gap returns what the server should have reported and has not, or "".
-func (r addressReport) gap() string {
+// gap returns what the server should have reported and has not, or "". leaderID is that of the view.
+func (r addressReport) gap(leaderID int32) string {
 	switch {
 	case r.ClusterID.IsUnknown():
 		return r.ClusterID.Reason()
 	case errors.Is(r.err, errZooKeeper), r.hidesLeader:
 		return ""
+	case r.err != nil && r.namedLeader == leaderID:
+		return fmt.Sprintf("the node at %s names the leader, but this command cannot use the leader's address: %s",
+			r.Address.Address, reasons(r.err))
 	}
 	return r.Quorum.Reason()
 }
@@ -86,16 +91,17 @@ func askAddresses(ctx context.Context, c *Cluster) (result func() []addressRepor
 // the beginning of the view, and a node may have started since. So it first repeats the requests that have failed.
 // Otherwise a warning could call a node silent that the same view shows as up.
 func (s *surveyor) addAddresses(ctx context.Context, reports []addressReport) {
+	leaderID := s.view.Watch.Last.LeaderID
 	var requests sync.WaitGroup
 	for i, r := range reports {
-		if r.gap() != "" {
+		if r.gap(leaderID) != "" {
 			requests.Go(func() { s.askAddressAgain(ctx, &reports[i]) })
 		}
 	}
 	requests.Wait()
 	for _, r := range reports {
 		s.view.Addresses = append(s.view.Addresses, r.Address)
-		if gap := r.gap(); gap != "" {
+		if gap := r.gap(leaderID); gap != "" {
 			s.unseen("%s", gap)
 		}
 	}
@@ -129,6 +135,7 @@ func (s *surveyor) mayBeLoading(err error) bool {
 func (r *addressReport) ask(ctx context.Context, c *Cluster) {
 	own := clientOfTarget(c, r.bootstrap, r.Address.Address)
 	defer own.Close()
+	r.namedLeader = unknownID
 	var n Node
 	n, r.err = own.discovery.find(ctx)
 	if r.err != nil {
@@ -136,6 +143,9 @@ func (r *addressReport) ask(ctx context.Context, c *Cluster) {
 	}
 	if n.cluster.ClusterID != "" {
 		r.ClusterID = evidence.Of(n.cluster.ClusterID)
+	}
+	if leader, isListed := n.leader(); isListed && c.options.Controllers {
+		r.namedLeader = leader.ID
 	}
 	var q *health.Quorum
 	q, r.err = own.Quorum().askLeader(ctx)
