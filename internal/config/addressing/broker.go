@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"kstorage/features"
+	"kstorage/internal/base/problem"
 )
 
 // Responder is what a connection from the broker's machine finds at the leader's advertised address.
@@ -54,13 +55,29 @@ func (f *BrokerFault) Stops(release *features.Release) bool {
 	return f.stopsAll || (f.stopsNewer && !release.ReturnsToStaticVoters())
 }
 
+const fixCopyEntries = "copy the line controller.quorum.voters from a controller's configuration to this node's"
+
+// Warnings returns the fault as one line. It also warns if the node lacks the entry of a follower among voters.
+func (r BrokerRoute) Warnings(voters []int32) (warnings []string) {
+	if fault := r.Fault(); fault != nil {
+		warnings = append(warnings, fault.What+"; "+strings.ReplaceAll(fault.Fix, "\n", "; "))
+	}
+	isListed := func(id int32) bool { return r.File.Entries[id] != "" }
+	missing := slices.DeleteFunc(slices.Clone(voters), isListed)
+	if len(missing) == 0 || !isListed(r.LeaderID) { // without the leader, the fault has the same fix
+		return warnings
+	}
+	return append(warnings, fmt.Sprintf("the quorum is static, but controller.quorum.voters of this node lacks %s, "+
+		"so a Kafka broker is fenced when such a voter leads; %s", problem.Named("voter", missing), fixCopyEntries))
+}
+
 // Fault returns what is wrong with the route for a Kafka broker, or nil.
 func (r BrokerRoute) Fault() *BrokerFault {
 	if _, isListed := r.File.Entries[r.LeaderID]; !isListed {
 		return &BrokerFault{
 			What: fmt.Sprintf("the quorum is static, but this node has no entry for its leader, node %d, in "+
 				"controller.quorum.voters, so a Kafka broker cannot register", r.LeaderID),
-			Fix:      "copy the line controller.quorum.voters from a controller's configuration to this node's",
+			Fix:      fixCopyEntries,
 			stopsAll: true,
 		}
 	}

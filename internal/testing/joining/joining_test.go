@@ -74,6 +74,8 @@ func setUps() map[string]setUp {
 		"three voters/healthy": {voters: []shipped.File{right, right, right}, broker: entriesOnly},
 		"three voters/the leader has no entry": {voters: []shipped.File{right, right, right},
 			broker: broker.With("controller.quorum.voters=2@kafka2:9093", threeServers), message: noEntry, waits: forKafka},
+		"three voters/only the leader has an entry": {voters: []shipped.File{right, right, right},
+			broker: broker.With(oneEntry).Without(listKey), message: "controller.quorum.voters of this node lacks voters 2,3"},
 		"three voters/only a follower leaves advertised": {voters: []shipped.File{right, left, right}, broker: entriesOnly},
 		"three voters/packets dropped": {
 			voters: []shipped.File{left.With("advertised.listeners=CONTROLLER://" + blackHole + ":9093"), right, right},

@@ -3,7 +3,6 @@ package autoformat
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"kstorage/features"
@@ -91,11 +90,20 @@ func (v clusterView) routeFault() *addressing.BrokerFault {
 	return v.route.Fault()
 }
 
-// warnOfAddresses warns a node that joins a static quorum in spite of a wrong address. Both faults have one cure, so
-// one warning is enough.
+// voters returns the ids of the voters, or nil if the leader has not described the quorum.
+func (v clusterView) voters() []int32 {
+	if q, known := v.quorum.Get(); known {
+		return q.VoterIDs()
+	}
+	return nil
+}
+
+// warnOfAddresses warns a node that joins a static quorum in spite of a wrong address.
 func (n *joiningNode) warnOfAddresses(view clusterView) {
-	if fault := view.routeFault(); fault != nil {
-		n.warn("%s; %s", fault.What, strings.ReplaceAll(fault.Fix, "\n", "; "))
+	if view.route != nil {
+		n.warnings = append(n.warnings, view.route.Warnings(view.voters())...)
+	}
+	if view.routeFault() != nil { // its cure is also that of a shared address
 		return
 	}
 	isDynamic := len(view.metadata.Header.Voters) > 0 || view.skipped.Voters

@@ -74,14 +74,11 @@ func (n *joiningNode) judgeVoterList(view clusterView) *problem.Problem {
 	if !n.Format.StaticVoters {
 		return nil
 	}
-	var own, theirs []int32
+	var own []int32
 	for _, v := range n.Config.QuorumVoters {
 		own = append(own, v.NodeID)
 	}
-	for _, v := range q.Voters {
-		theirs = append(theirs, v.NodeID)
-	}
-	slices.Sort(theirs)
+	theirs := q.VoterIDs()
 	if slices.Equal(own, theirs) {
 		return nil
 	}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"strings"
 
 	"kstorage/features"
 	"kstorage/internal/config/addressing"
@@ -32,11 +31,7 @@ func (c *Cluster) routeWarnings(ctx context.Context, v *health.View) []string {
 		defer client.Close()
 		route.Responder = client.Responder(ctx, q.ClusterID, raft.Epoch(q.LeaderEpoch))
 	}
-	fault := route.Fault()
-	if fault == nil {
-		return nil
-	}
-	return []string{fault.What + "; " + strings.ReplaceAll(fault.Fix, "\n", "; ")}
+	return route.Warnings(q.VoterIDs())
 }
 
 // registeredAddress returns the address that a controller advertises on the listener of this client, or "".

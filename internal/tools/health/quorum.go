@@ -157,3 +157,6 @@ func (q *Quorum) Rows() []Row {
 	addOthers(q.Observers, "Observer")
 	return rows
 }
+
+// VoterIDs returns the sorted node ids of the voters.
+func (q *Quorum) VoterIDs() []int32 { return nodeIDs(q.Voters) }
