@@ -189,7 +189,7 @@ func (s *session) formatPlain(
 	if err != nil {
 		return err
 	}
-	s.WarnAll(conf.InitialVoterWarnings(addressesOf(plan.Voters)))
+	s.WarnAll(conf.InitialVoterWarnings(addressesOf(plan.Voters), s.LocalHostName))
 	if unusedRelease != "" && (len(plan.Format) > 0 || hasZeroCheckpointLevels(conf)) {
 		s.Warn(unusedRelease)
 	}

@@ -1,7 +1,9 @@
 package config
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"kstorage/internal/base/hostport"
 	"kstorage/internal/config/addressing"
@@ -29,7 +31,7 @@ func (c *Config) Addresses() addressing.File {
 
 // InitialVoterWarnings returns what the first voters of a dynamic quorum show to be wrong with the configuration,
 // unless Warnings already has a mistake in its addresses.
-func (c *Config) InitialVoterWarnings(initial map[int32]string) []string {
+func (c *Config) InitialVoterWarnings(initial map[int32]string, localHostName func() string) []string {
 	f := c.Addresses()
 	if f.Mistake() != nil {
 		return nil
@@ -37,9 +39,60 @@ func (c *Config) InitialVoterWarnings(initial map[int32]string) []string {
 	f.Initial = initial
 	key, text := c.addressMistake(f)
 	if key == "" {
+		key, text = c.replacedAddress(initial, localHostName)
+	}
+	if key == "" {
 		return nil
 	}
 	return []string{c.newWarning(key, text).what}
+}
+
+// replacedAddress is addressMistake for an initial voter that advertises another address than the listed one.
+func (c *Config) replacedAddress(initial map[int32]string, localHostName func() string) (key, text string) {
+	replaced := addressing.Replacements(initial, func(id int32) string {
+		if id != c.NodeID || c.Addresses().Listener == "" {
+			return ""
+		}
+		return c.advertisedWithoutEntry(localHostName)
+	})
+	if len(replaced) == 0 {
+		return "", ""
+	}
+	key = c.advertisedKey()
+	if key == "controller.quorum.voters" {
+		key = "listeners"
+	}
+	own := replaced[0]
+	return key, fmt.Sprintf("this controller advertises %q, which the quorum will store in place of %q; "+
+		"unless all nodes will always reach it there, set %q before it starts",
+		own.Advertised, own.Listed, c.LineToAdvertise(own.Listed))
+}
+
+// advertisedWithoutEntry returns the address that an initial voter advertises. The releases of Kafka that allow such a
+// voter an entry in controller.quorum.voters do not advertise it.
+func (c *Config) advertisedWithoutEntry(localHostName func() string) string {
+	l := c.AdvertisedControllerListeners[0]
+	if c.advertisedKey() == "controller.quorum.voters" {
+		l = *find(c.Listeners, l.Name)
+	}
+	if l.Host == "" || l.Host == anyHost {
+		l.Host = localHostName()
+	}
+	return hostport.Join(l.Host, l.Port)
+}
+
+// LineToAdvertise returns the line with which a controller advertises an address on its first controller listener. The
+// other listeners keep their addresses.
+func (c *Config) LineToAdvertise(controllerAddress string) string {
+	var listeners []string
+	for _, l := range slices.Concat(c.AdvertisedListeners, c.AdvertisedControllerListeners) {
+		address := hostport.Join(l.Host, l.Port)
+		if l.Name == c.ControllerListener() {
+			address = controllerAddress
+		}
+		listeners = append(listeners, l.Name+"://"+address)
+	}
+	return "advertised.listeners=" + strings.Join(listeners, ",")
 }
 
 // addressMistake returns the setting with a wrong address, and the text of its warning. key is "" if there is none.

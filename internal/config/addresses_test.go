@@ -127,6 +127,8 @@ func TestWrongAddressesGetOneWarning(t *testing.T) {
 }
 
 func TestInitialVoterWarnings(t *testing.T) {
+	localHostName := func() string { return "kafka1.localdomain" }
+	wildcard := shipped.Controller.Without("advertised.listeners")
 	machines := map[int32]string{1: "kafka1:9093", 2: "kafka2:9093", 3: "kafka3:9093"}
 	for name, c := range map[string]struct {
 		file    shipped.File
@@ -142,8 +144,16 @@ func TestInitialVoterWarnings(t *testing.T) {
 		"another voter's":   {shipped.Server.With(advertising("kafka2:9093")), machines, `the address of voter 2`},
 		"standalone with an entry": {shipped.StaticServer.With(movedPort, "controller.quorum.voters=1@localhost:19093"),
 			map[int32]string{1: "localhost:9093"}, `but listens on ":19093"`},
+
+		"the machine's name": {wildcard, machines, `: listeners: this controller advertises "kafka1.localdomain:9093", ` +
+			`which the quorum will store in place of "kafka1:9093"`},
+		"an entry does not help": {wildcard.With(threeEntries), machines, `"advertised.listeners=CONTROLLER://kafka1:9093"`},
+		"listed by that name":    {wildcard, map[int32]string{1: "kafka1.localdomain:9093", 2: "kafka2:9093"}, ""},
+		"no initial voter":       {wildcard.With("node.id=4"), machines, ""},
+		"the broker's listener stays": {shipped.Server.With("advertised.listeners=PLAINTEXT://b:9092,CONTROLLER://c:9093"),
+			machines, `set "advertised.listeners=PLAINTEXT://b:9092,CONTROLLER://kafka1:9093"`},
 	} {
-		got := strings.Join(parseShipped(t, c.file).InitialVoterWarnings(c.initial), "\n")
+		got := strings.Join(parseShipped(t, c.file).InitialVoterWarnings(c.initial, localHostName), "\n")
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}

@@ -69,7 +69,9 @@ func (n *bootstrappingNode) bootstrap(state rendezvous.State) (Result, error) {
 	o := n.forRelease(n.joinOptions(state.ClusterID()), n.agreed.release)
 	o.NoInitialControllers = false
 	var list, ids []string
+	addresses := map[int32]string{}
 	for _, v := range state.Proposal {
+		addresses[v.NodeID] = v.Address
 		list = append(list, fmt.Sprintf("%d@%s:%s", v.NodeID, v.Address, kafkaid.String(v.DirectoryID)))
 		ids = append(ids, fmt.Sprintf("%d@%s", v.NodeID, v.Address))
 	}
@@ -83,6 +85,9 @@ func (n *bootstrappingNode) bootstrap(state rendezvous.State) (Result, error) {
 	note := fmt.Sprintf("The initial voters were empty, so the cluster %s is new: %s.",
 		state.ClusterID(), strings.Join(ids, ", "))
 	r := Result{Outcome: Bootstrapped, Plan: plan, Notes: []string{note}}
+	if !o.StaticVoters {
+		r.Warnings = n.Config.InitialVoterWarnings(addresses, o.LocalHostName)
+	}
 	n.explainRelease(&r, o.Server)
 	return r, nil
 }

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"kstorage/internal/base/evidence"
-	"kstorage/internal/base/hostport"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/config/addressing"
@@ -167,15 +166,7 @@ func (c *addressCheck) fixOwnEntries(own []string) []string {
 	if len(own) > 1 {
 		return []string{cause + changeList}
 	}
-	var listeners []string
-	for _, l := range slices.Concat(c.Config.AdvertisedListeners, c.Config.AdvertisedControllerListeners) {
-		address := hostport.Join(l.Host, l.Port)
-		if l.Name == c.Config.ControllerListener() {
-			address = own[0]
-		}
-		listeners = append(listeners, l.Name+"://"+address)
-	}
-	changeListener := "set advertised.listeners=" + strings.Join(listeners, ",")
+	changeListener := "set " + c.Config.LineToAdvertise(own[0])
 	if addressing.IsLoopback(own[0]) { // nodes on other machines could not reach that address
 		return []string{cause + changeList, "or, if all nodes are on this machine, " + changeListener}
 	}
