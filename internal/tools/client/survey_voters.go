@@ -76,7 +76,7 @@ func (s *surveyor) voterAddresses(asked Node) (probes []health.Probe, ownListene
 		}
 	}
 	if len(probes) > 0 || !s.cluster.options.Controllers {
-		return probes, ownListener
+		return append(probes, s.unstoredAddresses(asked, probes, ownListener)...), ownListener
 	}
 	// Before Kafka 3.9, DescribeQuorum has no addresses. The registrations have those of the listener in use.
 	for _, m := range asked.members() {
@@ -85,6 +85,23 @@ func (s *surveyor) voterAddresses(asked Node) (probes []health.Probe, ownListene
 		}
 	}
 	return probes, registeredListener
+}
+
+// unstoredAddresses returns a probe for each dynamic voter that has registered another address on a listener than the
+// voter set has. A kstorage leader does not store an address that it cannot reach. But once that voter leads, the
+// brokers fetch at that address.
+func (s *surveyor) unstoredAddresses(asked Node, stored []health.Probe, listener string) (probes []health.Probe) {
+	if !s.view.Watch.Last.Dynamic() {
+		return nil
+	}
+	for _, m := range asked.members() {
+		i := slices.IndexFunc(stored, func(p health.Probe) bool { return p.NodeID == m.ID && p.Listener == listener })
+		if i >= 0 && !addressing.Equivalent(stored[i].Address, m.Address) {
+			probes = append(probes,
+				health.Probe{NodeID: m.ID, Listener: listener, Address: m.Address, Replaces: stored[i].Address})
+		}
+	}
+	return probes
 }
 
 func samePort(a, b string) bool {

@@ -14,6 +14,7 @@ type Probe struct {
 	NodeID   int32
 	Listener string
 	Address  string
+	Replaces string // the address in the voter set, if only the registration has Address; otherwise ""
 	Outcome  Outcome
 	Reason   string // why the outcome is not Responded
 
@@ -37,18 +38,22 @@ func (p Probe) Connected() bool { return p.Outcome >= NoResponse }
 
 // unreachable says why a voter cannot be counted on in an election.
 type unreachable struct {
-	why     string // completes "voter N ..."
-	certain bool   // the fault is the voter's; if false, it may also be in this machine's network
+	why      string // completes "voter N ..."
+	certain  bool   // the fault is the voter's; if false, it may also be in this machine's network
+	replaces string // see Probe
 
 	mayBeStarting bool // Kafka fetches some seconds before it responds on its listeners
 }
 
 func (u *unreachable) describe(id int32) string {
 	fix := "correct its listeners and advertised.listeners"
+	if u.replaces != "" {
+		fix = "write its address in the voter set, " + u.replaces + ", into its advertised.listeners, and restart it"
+	}
 	if u.mayBeStarting {
 		fix = "wait if it is still starting; otherwise " + fix
 	}
-	if !u.certain {
+	if !u.certain && u.replaces == "" { // on the voter's machine, its own name would pass
 		fix += ", or run the command on a machine that reaches every voter"
 	}
 	return fmt.Sprintf("voter %d %s (%s)", id, u.why, fix)
@@ -61,9 +66,12 @@ func (v *View) unreachable(id int32) *unreachable {
 	// One address that reaches the voter itself is enough. A listener for tools may have the same address on all voters,
 	// as behind a load balancer.
 	own := slices.DeleteFunc(slices.Clone(probes), v.pointsAtLeader)
-	if len(own) == 0 && len(probes) > 0 {
-		why := "advertises " + probes[0].Address + ", at which the other nodes reach a different voter"
-		return &unreachable{why: why, certain: true}
+	for _, p := range probes {
+		decides := len(own) == 0 || p.Replaces != ""
+		if decides && v.pointsAtLeader(p) {
+			why := "advertises " + p.Address + ", at which the other nodes reach a different voter"
+			return &unreachable{why: why, certain: true, replaces: p.Replaces}
+		}
 	}
 	var suspected *unreachable
 	compared := false
@@ -79,14 +87,21 @@ func (v *View) unreachable(id int32) *unreachable {
 		why := fmt.Sprintf("fetches, but does not respond at %s: %s", p.Address, p.Reason)
 		rejectsValidClient := p.Outcome == Rejected && expected == Responded
 		if p.Outcome == Refused || rejectsValidClient {
-			return &unreachable{why: why, certain: true, mayBeStarting: true}
+			return &unreachable{why: why, certain: true, replaces: p.Replaces, mayBeStarting: true}
 		}
-		suspected = &unreachable{why: why, mayBeStarting: true}
+		suspected = &unreachable{why: why, replaces: p.Replaces, mayBeStarting: true}
 	}
 	if !compared && v.reachesAnyVoter() {
 		return &unreachable{why: "advertises no address on a listener where the other voters respond"}
 	}
 	return suspected
+}
+
+// needsRepair reports whether a voter is unreachable, or advertises an address that the leader has not stored. On the
+// voter's own machine, the probe of that address may succeed.
+func (v *View) needsRepair(id int32) bool {
+	isUnstored := func(p Probe) bool { return p.NodeID == id && p.Replaces != "" }
+	return v.unreachable(id) != nil || slices.ContainsFunc(v.Probes, isUnstored)
 }
 
 // reachesAnyVoter reports whether a voter has accepted a connection of this client.

@@ -141,3 +141,21 @@ func TestAdviceForUnreachableVoter(t *testing.T) {
 		}
 	}
 }
+
+// Both followers advertise names that only their own machines resolve. The command runs on that of voter 2.
+func TestRepairOfUnstoredAddressOnOwnMachine(t *testing.T) {
+	v := cluster{voters: ids(1, 2, 3)}.view()
+	for id, outcome := range map[int32]Outcome{2: Responded, 3: NoConnection} {
+		registered := v.Probes[id-1]
+		registered.Replaces = registered.Address
+		registered.Address = fmt.Sprintf("machine%d:9093", id)
+		registered.Outcome = outcome
+		v.Probes = append(v.Probes, registered)
+	}
+	for id, want := range map[int32]bool{1: false, 2: true} {
+		stop, _ := CanStop(v, StopRequest{NodeID: id})
+		if stop.Allowed != want || strings.Contains(stop.Reason, "run the command on") {
+			t.Errorf("%+v", stop)
+		}
+	}
+}

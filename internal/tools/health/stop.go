@@ -153,7 +153,7 @@ func (v *View) votersWithout(id int32) (remaining []int32, unreachable []string)
 	// An unreachable follower must restart to be repaired. That starts no election, so the other followers count if they
 	// fetch. Otherwise two unreachable followers would each block the repair of the other.
 	isFollower := v.Votes(id) && id != v.Watch.Last.LeaderID
-	isRepair := isFollower && v.unreachable(id) != nil
+	isRepair := isFollower && v.needsRepair(id)
 	for _, voter := range sortedVoters(v.Watch.Last) {
 		if voter.NodeID == id || v.Watch.state(voter) != Up {
 			continue
