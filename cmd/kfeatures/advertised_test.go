@@ -64,6 +64,15 @@ func (v *realVoter) advertise(address string) {
 	v.configure("advertised.listeners=" + address)
 }
 
+// advertiseInTurn restarts the first voters, one at a time, with these addresses.
+func (q *realQuorum) advertiseInTurn(addresses []string) {
+	for i, address := range addresses {
+		q.voters[i].advertise(address)
+		q.voters[i].restart(disk.OS)
+		time.Sleep(10 * time.Second)
+	}
+}
+
 // startAll starts the voters, and gives them the time to elect a leader and to register.
 func (q *realQuorum) startAll() {
 	for _, v := range q.voters {
@@ -137,7 +146,7 @@ func TestVotersThatShareAnAddressStayStatic(t *testing.T) {
 			withShippedVoters(t, c.entries, c.advertised, func(t *testing.T, q *realQuorum) {
 				q.format(features.OldestRelease().DefaultVersion(false))
 				q.startAll()
-				q.requireStatus(c.entries, true, c.conflict)
+				q.requireStatus(c.entries, true, c.conflict+" so a broker of Kafka 4.2 or newer can lose the leader")
 				run := func(command string) outcome { return q.voters[1].kfeatures(c.entries, command) }
 				for _, option := range []string{"", " --dry-run", " --wait", " --json"} {
 					got := run(makeDynamic + option)
@@ -155,11 +164,7 @@ func TestVotersThatShareAnAddressStayStatic(t *testing.T) {
 				run("upgrade --latest --at-least 4.4").require(t, 0, "metadata.version was upgraded")
 				q.requireKRaftVersion(c.entries, 0)
 
-				for i, v := range q.voters { // the way out
-					v.advertise(c.entries[i])
-					v.restart(disk.OS)
-					time.Sleep(10 * time.Second)
-				}
+				q.advertiseInTurn(c.entries) // the way out
 				run(makeDynamic).require(t, 0, stepWarning+"\n")
 				q.stopAll()
 				q.startAll()
@@ -177,8 +182,6 @@ func TestVotersWithTheirOwnAddressesBecomeDynamic(t *testing.T) {
 	}{
 		"list left":          {threeMachines, threeMachines, ""},
 		"advertised removed": {threeMachines, []string{"", "", ""}, ""},
-		"one leaves advertised": {threeMachines, []string{"kafka1:9093", "kafka2:9093", "localhost:9093"},
-			changes + "voter 3 at localhost:9093 instead of kafka3:9093"},
 		"one machine, listed by its name": {oneMachine, []string{"localhost:9093", "localhost:9193", "localhost:9293"},
 			changes + "voter 1 at localhost:9093 instead of kafka1:9093, " +
 				"voter 2 at localhost:9193 instead of kafka1:9193, voter 3 at localhost:9293 instead of kafka1:9293"},
@@ -186,19 +189,13 @@ func TestVotersWithTheirOwnAddressesBecomeDynamic(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withShippedVoters(t, c.entries, c.advertised, func(t *testing.T, q *realQuorum) {
 				q.format(features.Baseline)
-				q.voters[0].start(disk.OS) // one of these two leads
-				q.voters[1].start(disk.OS)
-				time.Sleep(10 * time.Second)
-				q.voters[2].restart(disk.OS)
-				time.Sleep(10 * time.Second)
+				q.startAll()
 				q.requireStatus(c.entries, true, "")
 				run := func(command string) outcome { return q.voters[0].kfeatures(c.entries, command) }
 				run("plan --release-version 4.4").require(t, 0, stepWarning+c.warning+"\n")
 				run(makeDynamic).require(t, 0, stepWarning+c.warning+"\n")
 				q.requireKRaftVersion(c.entries, 1)
-				if name != "one leaves advertised" { // TestUnreachableVoters in package health has that verdict
-					q.requireStatus(c.entries, true, "")
-				}
+				q.requireStatus(c.entries, true, "")
 			})
 		})
 	}

@@ -59,7 +59,7 @@ see that this lowers min.insync.replicas on no broker. Without --at-least, its e
 blocks the upgrade: it warns, and goes to the newest release that all nodes support.
 
 --release-version sets all levels of a release, as Kafka's tool does. That makes a static quorum dynamic, unless
-the command sees that voters advertise the same address. It can also lower min.insync.replicas. Below
+the command sees that this would replace a voter's address. It can also lower min.insync.replicas. Below
 metadata.version 3.7-IV0, it can stop standby controllers that run an older release. The command only warns of
 these effects, so try it with --dry-run first.
 

@@ -38,7 +38,8 @@ type realVoter struct {
 	id       int
 	dir      string
 	address  string
-	machine  string // "": all voters run on one machine
+	machine  string            // "": all voters run on one machine
+	resolved map[string]string // the addresses to which names lead on that machine
 	settings []string
 	starts   int
 	history  *nodetest.Log // of all starts
@@ -130,7 +131,7 @@ func (v *realVoter) local(address string) string {
 	case "", "0.0.0.0", "localhost":
 		return net.JoinHostPort(cmp.Or(v.machine, "127.0.0.1"), port)
 	}
-	return address
+	return cmp.Or(v.resolved[address], address)
 }
 
 func (v *realVoter) listen(address string) (net.Listener, error) {

@@ -58,7 +58,11 @@ func (s *session) warnIfKafkaCannotJoin(u levelUpdate) {
 func (s *session) upgradeToNamed(
 	ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level,
 ) error {
-	v, err := cluster.Features().ViewBeforeUpgrade(ctx, wanted)
+	request := health.ByName
+	if o.releaseVersion.IsSet() {
+		request = health.WithRelease
+	}
+	v, err := cluster.Features().ViewBeforeUpgrade(ctx, wanted, request)
 	if err != nil {
 		return s.report(ctx, o, cluster, undecided(wanted, err))
 	}
@@ -73,7 +77,7 @@ func (s *session) upgradeToNamed(
 func (s *session) raise(
 	ctx context.Context, o *changeOptions, cluster *client.Cluster, v *health.View, wanted []features.Level,
 ) error {
-	raise := client.Raise{Levels: wanted, ValidateOnly: o.dryRun.On}
+	raise := client.Raise{Levels: wanted, ValidateOnly: o.dryRun.On, Warn: s.Warn}
 	u := levelUpdate{before: v.Levels, wanted: wanted, Outcome: raise.Run(ctx, cluster, v)}
 	// Kafka's upgrade guide has this step for static quorums too, and its user has not asked for kraft.version by name.
 	if i := slices.IndexFunc(u.Refused, client.StaysStatic); i >= 0 && o.releaseVersion.IsSet() {

@@ -37,6 +37,8 @@ type Cluster struct {
 	connections *connections
 	discovery   *discovery
 	reader      remote.LogReader // of all surveys and looks, so that a command loads the metadata once
+
+	leadersEntryFailed bool // see askLeadersEntry
 }
 
 // NewCluster returns a client. It does not connect yet, but Settings.Timeout, the time for all calls together, starts

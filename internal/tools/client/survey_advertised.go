@@ -24,48 +24,71 @@ func (c *Cluster) listedAdvertised(asked Node, q *health.Quorum) evidence.Value[
 	if !c.options.Controllers || !slices.ContainsFunc(slices.Collect(maps.Values(entries)), hasAskedPort) {
 		return evidence.Missing[health.Advertised]("this client does not use the first controller listener")
 	}
+	return evidence.Of(advertisedIn(asked, entries))
+}
+
+// advertisedIn returns the addresses of the voters in a controller's description of the cluster.
+func advertisedIn(described Node, entries map[int32]string) health.Advertised {
 	advertised := health.Advertised{}
-	for _, m := range asked.members() {
+	for _, m := range described.members() {
 		if entries[m.ID] != "" && !addressing.IsWildcard(m.Address) {
 			advertised[m.ID] = m.Address
 		}
 	}
-	return evidence.Of(advertised)
+	return advertised
 }
 
-// askAdvertised asks the leader. It reads the metadata log only if the leader's list of controllers is not enough. The
-// result is unknown through a broker, and on another listener if the client cannot read the log.
-func (c *Cluster) askAdvertised(ctx context.Context) (advertised evidence.Value[health.Advertised], err error) {
+// askAdvertised asks the leader, in one attempt of a task. It reads the metadata log only if the leader's list of
+// controllers is not enough. On another listener, the result is unknown if the client cannot read the log.
+func (c *Cluster) askAdvertised(
+	ctx context.Context, t task, q *health.Quorum,
+) (advertised evidence.Value[health.Advertised], err error) {
 	if !c.options.Controllers {
-		return evidence.Missing[health.Advertised]("a broker does not report the addresses of the controllers"), nil
+		return c.askLeadersEntry(ctx, q), nil
 	}
-	t := task{doing: "check the addresses that the voters advertise"}
-	err = c.retry(ctx, t, func(ctx context.Context) error {
-		q, err := c.Quorum().askCommitted(ctx)
-		if err != nil {
-			return err
-		}
-		leader, err := c.discovery.responsible(ctx)
-		if err != nil {
-			return err
-		}
-		advertised = c.listedAdvertised(leader, q)
-		listener, entries := q.Entries()
-		if listed, _ := advertised.Get(); len(listed) == len(entries) {
-			return nil
-		}
-		_, err = c.readMetadata(ctx, q)
-		switch {
-		case err == nil:
-			advertised = evidence.Of(c.registeredAdvertised(listener, entries))
-		case c.policy(t).retries(err) || remote.Expired(ctx):
-			return err
-		default: // such as a missing permission
-			c.reader = remote.LogReader{}
-		}
-		return nil
-	})
-	return advertised, err
+	leader, err := c.discovery.responsible(ctx)
+	if err != nil {
+		return advertised, err
+	}
+	advertised = c.listedAdvertised(leader, q)
+	listener, entries := q.Entries()
+	if listed, _ := advertised.Get(); len(listed) == len(entries) {
+		return advertised, nil
+	}
+	_, err = c.readMetadata(ctx, q)
+	switch {
+	case err == nil:
+		advertised = evidence.Of(c.registeredAdvertised(listener, entries))
+	case c.policy(t).retries(err) || remote.Expired(ctx):
+		return advertised, err
+	default: // such as a missing permission
+		c.reader = remote.LogReader{}
+	}
+	return advertised, nil
+}
+
+// askLeadersEntry is for the client of a broker. Its credentials are not meant for the controllers, so it asks without
+// TLS and SASL. It never asks again after a failure, which a secured listener logs, and which a firewall makes slow.
+func (c *Cluster) askLeadersEntry(ctx context.Context, q *health.Quorum) evidence.Value[health.Advertised] {
+	unknown := evidence.Missing[health.Advertised]("a broker does not report the addresses of the controllers")
+	_, entries := q.Entries()
+	leader := nodeAt(entries[q.LeaderID])
+	if leader.Address == "" || c.leadersEntryFailed {
+		return unknown
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(probeTimeout, c.Remaining()/4))
+	defer cancel()
+	o := c.connections.remoteOptions()
+	o.Secure = nil
+	client := remote.NewClient(leader.Address, o)
+	defer client.Close()
+	described, err := client.DescribeCluster(ctx, remote.Controller)
+	if err != nil || described.ClusterID != q.ClusterID {
+		c.leadersEntryFailed = true
+		return unknown
+	}
+	leader.cluster = described
+	return evidence.Of(advertisedIn(leader, entries))
 }
 
 // registeredAdvertised returns the addresses of the voters on a listener, from the metadata that the client has read.

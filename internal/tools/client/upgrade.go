@@ -25,7 +25,9 @@ func UpgradeSurvey(doing string) Survey {
 
 // ViewBeforeUpgrade returns as much of a view as the warnings and View.StaysStatic need for these levels. Most
 // upgrades need only the present levels. What it cannot see beyond those is no error: the user has named the levels.
-func (f Features) ViewBeforeUpgrade(ctx context.Context, levels []features.Level) (*health.View, error) {
+func (f Features) ViewBeforeUpgrade(
+	ctx context.Context, levels []features.Level, request health.StepRequest,
+) (*health.View, error) {
 	c := f.cluster
 	d, err := f.describe(ctx, updateTask, AnyNode)
 	if err != nil {
@@ -33,7 +35,7 @@ func (f Features) ViewBeforeUpgrade(ctx context.Context, levels []features.Level
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Remaining()/2)
 	defer cancel()
-	v := &health.View{Connection: c.options.Connection}
+	v := &health.View{Connection: c.options.Connection, Step: health.DynamicStep{Request: request}}
 	v.SetLevels(d.Levels, nil)
 	if slices.ContainsFunc(levels, v.MakesDynamic) {
 		q, _ := c.Quorum().Describe(ctx)
@@ -51,22 +53,15 @@ func (f Features) ViewBeforeUpgrade(ctx context.Context, levels []features.Level
 		v.Unseen = []string{strings.ReplaceAll(err.Error(), "\n", "; ")}
 		return v, nil
 	}
-	addAdvertised(ctx, c, full, levels)
+	c.addStep(ctx, full, levels, request)
 	return full, nil
-}
-
-// addAdvertised adds the advertised addresses to a view, if one of the levels makes the quorum dynamic. A failure
-// leaves them unknown. Raise asks again before it sends that level.
-func addAdvertised(ctx context.Context, c *Cluster, v *health.View, levels []features.Level) {
-	if slices.ContainsFunc(levels, v.MakesDynamic) {
-		v.Advertised, _ = c.askAdvertised(ctx)
-	}
 }
 
 // Raise is what kfeatures upgrade is asked to do.
 type Raise struct {
 	Levels       []features.Level
 	ValidateOnly bool
+	Warn         func(string) // is called if the step to a dynamic quorum needs another warning than the view shows
 }
 
 // Run sends the upgrade, and waits if the leader has not heard from each voter yet. v is from ViewBeforeUpgrade or
@@ -91,7 +86,7 @@ func (r Raise) newRelease(v *health.View) features.MetadataVersion {
 }
 
 // send judges kraft.version by the voter set. It does not send that level if the leader would accept it without effect,
-// or if several voters advertise one address.
+// or if the advertised addresses are an obstacle.
 func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome) {
 	i := slices.IndexFunc(r.Levels, v.MakesDynamic)
 	if i < 0 {
@@ -105,12 +100,15 @@ func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome)
 	o = f.update(ctx, r.Levels, Upgrade, true)
 	if o.Err == nil && o.Refused[i] == nil {
 		// The view may be older than the registration of a voter, for which the leader has waited.
-		current, err := f.cluster.askAdvertised(ctx)
+		current, err := f.cluster.askStep(ctx, v.Step.Request)
 		if err != nil {
 			return Outcome{Err: err}
 		}
-		if advertised, _ := current.Get(); advertised.Conflict() != "" {
-			return r.sendWithout(ctx, f, i, advertised.Conflict())
+		if why := current.Obstacle(); why != "" {
+			return r.sendWithout(ctx, f, i, why)
+		}
+		if warning := current.Warning(r.Levels[i]); warning != v.Step.Warning(r.Levels[i]) {
+			r.Warn(warning)
 		}
 	}
 	acceptsAny := slices.Contains(o.Refused, nil)
@@ -184,7 +182,7 @@ type staticError string
 func (e staticError) Error() string { return "The quorum stays static: " + string(e) + "." }
 
 // StaysStatic reports whether a refusal of Raise concerns only the step to a dynamic quorum: the leader is too old for
-// it, or several voters advertise one address.
+// it, or the advertised addresses are an obstacle.
 func StaysStatic(refusal error) bool { return errors.As(refusal, new(staticError)) }
 
 // sentence is a refusal of this client, which stands where Kafka's tool prints that of the cluster.

@@ -96,6 +96,6 @@ func PreviewUpgrade(ctx context.Context, c *Cluster, release *health.Target) (*h
 	if release == nil {
 		return planner.Latest(targets), v, nil
 	}
-	addAdvertised(ctx, c, v, release.Levels)
+	c.addStep(ctx, v, release.Levels, health.WithRelease)
 	return planner.Release(release), v, nil
 }

@@ -3,10 +3,8 @@ package health
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"kstorage/internal/base/problem"
-	"kstorage/internal/base/shell"
 	"kstorage/internal/config/addressing"
 )
 
@@ -36,15 +34,23 @@ func (c *Census) mayHaveWrongAddresses(cause Cause) bool {
 	return c.mayRefuseEachOther(cause) || (hasRestarted && (cause == ControllersDown || cause == LeaderUnusable))
 }
 
-// Conflict returns why a static quorum with these addresses must not become dynamic, with the way out, or "".
-func (a Advertised) Conflict() string {
+// sharing names the voters that advertise one address, or returns "".
+func (a Advertised) sharing() string {
 	address, voters := addressing.Shared(a)
 	if address == "" {
 		return ""
 	}
-	return fmt.Sprintf("the %s advertise the same address, %s, so as a dynamic quorum they may never elect a leader "+
-		"again; give each its own address in advertised.listeners, and restart them one at a time",
-		problem.Named("voter", voters), address)
+	return fmt.Sprintf("the %s advertise the same address, %s", problem.Named("voter", voters), address)
+}
+
+// conflict is sharing with the effects on a static quorum, and the way out.
+func (a Advertised) conflict() string {
+	shared := a.sharing()
+	if shared == "" {
+		return ""
+	}
+	return shared + ", so a broker of Kafka 4.2 or newer can lose the leader, and as a dynamic quorum they may never " +
+		"elect a leader again; give each its own address in advertised.listeners, and restart them one at a time"
 }
 
 // sharedAddressWarnings warns if several voters advertise one address on their first controller listener.
@@ -52,7 +58,7 @@ func (v *View) sharedAddressWarnings() []string {
 	q := v.Watch.Last
 	if !q.Dynamic() {
 		advertised, _ := v.Advertised.Get()
-		if conflict := advertised.Conflict(); conflict != "" {
+		if conflict := advertised.conflict(); conflict != "" {
 			return []string{conflict}
 		}
 		return nil
@@ -105,42 +111,4 @@ func (q *Quorum) Entries() (listener string, entries map[int32]string) {
 	}
 	listener = leader.Endpoints[0].Listener
 	return listener, q.addressesOn(listener)
-}
-
-// addressChanges completes the warning of the step to a dynamic quorum. It names the addresses that the step changes,
-// or says how to check them. It returns "" if none changes.
-func (v *View) addressChanges() string {
-	var voters []int32
-	var entries map[int32]string
-	if v.Watch != nil {
-		voters = nodeIDs(v.Watch.Last.Voters)
-		_, entries = v.Watch.Last.Entries()
-	}
-	advertised, known := v.Advertised.Get()
-	if !known {
-		return fmt.Sprintf(". The nodes then reach the voters at their advertised addresses, which this command "+
-			"cannot see. Each voter needs its own; to check that, run: %v", statusAt(voters, entries))
-	}
-	var changes []string
-	for _, id := range voters {
-		if address := advertised[id]; address != "" && !addressing.Same(address, entries[id]) {
-			changes = append(changes, fmt.Sprintf("voter %d at %s instead of %s", id, address, entries[id]))
-		}
-	}
-	if changes == nil {
-		return ""
-	}
-	return ". The nodes then reach the voters at their advertised addresses: " + strings.Join(changes, ", ")
-}
-
-// statusAt returns the status command for the first controller listener, on which it shows the advertised addresses.
-func statusAt(voters []int32, entries map[int32]string) shell.Command {
-	if len(entries) == 0 {
-		return shell.Kstorage("status", "--bootstrap-controller", "VOTERS")
-	}
-	var addresses []string
-	for _, id := range voters {
-		addresses = append(addresses, entries[id])
-	}
-	return shell.Kstorage("status", "--bootstrap-controller", strings.Join(addresses, ","))
 }

@@ -62,8 +62,7 @@ func Consequences(v *View, levels []features.Level) (warnings []string) {
 		case v.StaysStatic(l) != "": // the upgrade has no effect, so there is nothing to undo
 			continue
 		case l.Name == features.KRaftVersionName:
-			warnings = append(warnings, fmt.Sprintf("%v cannot be undone: it makes the static quorum dynamic%s",
-				l, v.addressChanges()))
+			warnings = append(warnings, v.Step.Warning(l))
 		default:
 			warnings = append(warnings, fmt.Sprintf("%v cannot be undone: the metadata format has changed since %v",
 				l, v.metadataVersion()))
@@ -165,7 +164,7 @@ func (v *View) MakesDynamic(l features.Level) bool {
 }
 
 // StaysStatic returns why l must not be sent, with the way out, or "". The leader would accept l, but leave the quorum
-// static, or store addresses at which the voters do not reach each other.
+// static, or store addresses at which the voters may not reach each other.
 func (v *View) StaysStatic(l features.Level) string {
 	if !v.MakesDynamic(l) || v.Watch == nil {
 		return ""
@@ -176,9 +175,7 @@ func (v *View) StaysStatic(l features.Level) string {
 		return fmt.Sprintf("node %d leads with Kafka %s, which cannot make a static quorum dynamic; %s",
 			v.leader().ID, v.leader().release(), LeaderNeeded)
 	}
-	// Unknown addresses pass with a warning, because no client of a broker could take the step otherwise.
-	advertised, _ := v.Advertised.Get()
-	return advertised.Conflict()
+	return v.Step.Obstacle()
 }
 
 // CanMakeDynamic reports whether a node is known to run a release that makes a static quorum dynamic.

@@ -53,6 +53,8 @@ type View struct {
 	HasFencedBrokers evidence.Fact
 	// Advertised is known only for a static quorum, and only through a controller.
 	Advertised evidence.Value[Advertised]
+	// Step is set only for an upgrade that makes the quorum dynamic.
+	Step DynamicStep
 	// DefaultMinISR is the dynamic min.insync.replicas for all brokers, or NotSet.
 	DefaultMinISR evidence.Value[int]
 	// Partitions is known if the client has seen all partitions. The iterator may reuse the Partition that it yields.

@@ -1,0 +1,106 @@
+package client
+
+import (
+	"context"
+	"net"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/fstest"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/base/rootdir"
+	"kstorage/internal/config/addressing"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/health"
+)
+
+// Voter 3 advertises its machine's name, which only the leader's entry shows to the client of a broker.
+func TestStepThroughBroker(t *testing.T) {
+	for name, c := range map[string]struct {
+		atEntry   server // nil: a controller
+		clusterID string
+		timeout   time.Duration
+		sees      bool
+		takes     time.Duration
+	}{
+		"the leader responds": {clusterID: clusterOf(1).ClusterID, timeout: time.Minute, sees: true},
+		"another cluster":     {clusterID: "other", timeout: time.Minute},
+		"a secured listener":  {atEntry: func([]byte) []byte { return nil }, timeout: time.Minute},
+		"no response":         {atEntry: func([]byte) []byte { return silence }, timeout: time.Minute, takes: probeTimeout},
+		"a short timeout":     {atEntry: func([]byte) []byte { return silence }, timeout: 4 * time.Second, takes: time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			m.static = true
+			nodes := m.network()
+			described := m.describeCluster(1).(*kmsg.DescribeClusterResponse)
+			described.ClusterID = c.clusterID
+			described.Brokers[2].Host = "machine3"
+			nodes["c1:1"] = responding(nodes["c1:1"], described)
+			if c.atEntry != nil {
+				nodes["c1:1"] = c.atEntry
+			}
+			var dials atomic.Int32
+			cluster := m.client(nodes, "b4:1")
+			cluster.deadline = time.Now().Add(c.timeout)
+			cluster.options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+				if address == "c1:1" {
+					dials.Add(1)
+				}
+				return nodes.dial(ctx, address)
+			}
+			start := time.Now()
+			for range 2 {
+				step, err := cluster.askStep(t.Context(), health.WithRelease)
+				refuses := strings.Contains(step.Obstacle(), "voter 3 at machine3:1 instead of c3:1")
+				if err != nil || refuses != c.sees || step.Advertised.IsUnknown() == c.sees {
+					t.Errorf("%s: %+v, %v", name, step, err)
+				}
+			}
+			if askedAgain := dials.Load() > 1; askedAgain != c.sees || time.Since(start) != c.takes {
+				t.Errorf("%s: %d connections in %v", name, dials.Load(), time.Since(start))
+			}
+		})
+	}
+}
+
+func TestWhyUnreached(t *testing.T) {
+	realRoot := rootdir.FS
+	t.Cleanup(func() { rootdir.FS = realRoot })
+	for name, c := range map[string]struct {
+		entry, advertised, modules string
+		fails                      bool
+	}{
+		"both connect":              {entry: "c1:1", advertised: "c2:1"},
+		"neither connects":          {entry: "closed:1", advertised: "unknown:1"},
+		"a closed port":             {entry: "c1:1", advertised: "closed:1", fails: true},
+		"an unknown name":           {entry: "c1:1", advertised: "unknown:1", modules: "myhostname", fails: true},
+		"Java may resolve the name": {entry: "c1:1", advertised: "unknown:1", modules: "ldap", fails: runtime.GOOS != "linux"},
+		"a silent first DNS server": {entry: "c1:1", advertised: "slow:1"},
+	} {
+		rootdir.FS = fstest.MapFS{"etc/nsswitch.conf": {Data: []byte("hosts: files dns " + c.modules)}}
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			nodes := m.network()
+			cluster := m.client(nodes, "c1:1")
+			cluster.options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+				switch {
+				case address == "unknown:1":
+					return nil, &net.DNSError{Name: "unknown", IsNotFound: true}
+				case address == "slow:1" && wire.Sleep(ctx, 5*time.Second):
+					return nodes.dial(ctx, "c1:1")
+				}
+				return nodes.dial(ctx, address)
+			}
+			why := cluster.whyUnreached(t.Context(), addressing.Replacement{Listed: c.entry, Advertised: c.advertised})
+			if (why != "") != c.fails {
+				t.Errorf("%s: %q", name, why)
+			}
+		})
+	}
+}
