@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"math/rand/v2"
 	"os"
@@ -30,12 +31,12 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// testWorld returns the machine with two settings for tests: KSTORAGE_TEST_SEED fixes ids and salts, and
-// KSTORAGE_TEST_TIME the clock, in seconds since 1970. The host name is always localhost.
+// testWorld returns the machine with three settings for tests: KSTORAGE_TEST_SEED fixes ids and salts,
+// KSTORAGE_TEST_TIME the clock, in seconds since 1970, and KSTORAGE_TEST_HOST the host name, by default localhost.
 func testWorld() cli.World {
 	w := cli.Machine()
 	w.CalledAs = calledAs
-	w.LocalHostName = func() string { return "localhost" }
+	w.LocalHostName = func() string { return cmp.Or(os.Getenv("KSTORAGE_TEST_HOST"), "localhost") }
 	if seed, err := strconv.ParseUint(os.Getenv("KSTORAGE_TEST_SEED"), 10, 8); err == nil {
 		w.Random = rand.NewChaCha8([32]byte{byte(seed)})
 	}

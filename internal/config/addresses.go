@@ -53,7 +53,7 @@ func (c *Config) replacedAddress(initial map[int32]string, localHostName func() 
 		if id != c.NodeID || c.Addresses().Listener == "" {
 			return ""
 		}
-		return c.advertisedWithoutEntry(localHostName)
+		return c.AdvertisedAddress(localHostName)
 	})
 	if len(replaced) == 0 {
 		return "", ""
@@ -68,17 +68,13 @@ func (c *Config) replacedAddress(initial map[int32]string, localHostName func() 
 		own.Advertised, own.Listed, c.LineToAdvertise(own.Listed))
 }
 
-// advertisedWithoutEntry returns the address that an initial voter advertises. The releases of Kafka that allow such a
-// voter an entry in controller.quorum.voters do not advertise it.
-func (c *Config) advertisedWithoutEntry(localHostName func() string) string {
+// AdvertisedAddress returns the address of a controller's first controller listener.
+func (c *Config) AdvertisedAddress(localHostName func() string) string {
 	l := c.AdvertisedControllerListeners[0]
-	if c.advertisedKey() == "controller.quorum.voters" {
-		l = *find(c.Listeners, l.Name)
-	}
-	if l.Host == "" || l.Host == anyHost {
+	if l.Host == "" {
 		l.Host = localHostName()
 	}
-	return hostport.Join(l.Host, l.Port)
+	return Address{Host: l.Host, Port: uint16(l.Port)}.HostPort()
 }
 
 // LineToAdvertise returns the line with which a controller advertises an address on its first controller listener. The

@@ -147,9 +147,8 @@ func TestInitialVoterWarnings(t *testing.T) {
 
 		"the machine's name": {wildcard, machines, `: listeners: this controller advertises "kafka1.localdomain:9093", ` +
 			`which the quorum will store in place of "kafka1:9093"`},
-		"an entry does not help": {wildcard.With(threeEntries), machines, `"advertised.listeners=CONTROLLER://kafka1:9093"`},
-		"listed by that name":    {wildcard, map[int32]string{1: "kafka1.localdomain:9093", 2: "kafka2:9093"}, ""},
-		"no initial voter":       {wildcard.With("node.id=4"), machines, ""},
+		"listed by that name": {wildcard, map[int32]string{1: "kafka1.localdomain:9093", 2: "kafka2:9093"}, ""},
+		"no initial voter":    {wildcard.With("node.id=4"), machines, ""},
 		"the broker's listener stays": {shipped.Server.With("advertised.listeners=PLAINTEXT://b:9092,CONTROLLER://c:9093"),
 			machines, `set "advertised.listeners=PLAINTEXT://b:9092,CONTROLLER://kafka1:9093"`},
 	} {

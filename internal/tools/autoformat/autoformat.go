@@ -238,13 +238,7 @@ func (n *node) notListed() string {
 }
 
 // advertised returns the address of a controller.
-func (n *node) advertised() string {
-	l := n.Config.AdvertisedControllerListeners[0]
-	if l.Host == "" {
-		l.Host = n.Format.LocalHostName()
-	}
-	return config.Address{Host: l.Host, Port: uint16(l.Port)}.HostPort()
-}
+func (n *node) advertised() string { return n.Config.AdvertisedAddress(n.Format.LocalHostName) }
 
 // peers returns the addresses to ask.
 func (n *node) peers() []string {
