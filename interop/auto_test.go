@@ -23,8 +23,7 @@ import (
 func autoKafka(r *release, flags ...string) engine {
 	return engine{name: "Kafka " + r.version, start: func(t *testing.T, n *node) *server {
 		t.Helper()
-		r.archived.Do(func() { r.makeArchive(t) })
-		cmd := r.java("info", "-XX:SharedArchiveFile="+r.archive, "InteropHost", "server", n.config)
+		cmd := r.serverCommand(t, n)
 		line := `"$0" format --auto --config "$CONFIG" --timeout 4m ` + strings.Join(flags, " ") + ` && exec "$@"`
 		shell := exec.Command("sh", append([]string{"-c", line, lab.kstorage}, cmd.Args...)...)
 		shell.Dir = cmd.Dir

@@ -7,12 +7,14 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"kstorage/interop/kafkajars"
 )
 
 // TestBitnami runs the format command of Bitnami's image of Kafka 4.0, which has static voters in its file.
 func TestBitnami(t *testing.T) {
 	t.Parallel()
-	const version = "4.0.0" // the image's; later patches refuse its command
+	const version = kafkajars.OfBitnami
 	kafka, _ := releaseOf(t, version)
 	ours := engineOf(t, version)
 	for option, kraftVersion := range map[string]string{"--standalone": "1", "--no-initial-controllers": "0"} {

@@ -97,12 +97,9 @@ func TestClientsOfKstorage(t *testing.T) {
 	b := startLogging(t, broker, requests)
 	b.wait(t, started)
 
-	jars, err := kafkajars.Version("pom.xml", oldClients)
-	if err != nil {
-		t.Fatal(err)
-	}
+	older, _ := releaseOf(t, oldClients)
 	var clients []string
-	for _, kafka := range []*release{lab.kafka, newRelease(oldClients, jars)} {
+	for _, kafka := range []*release{lab.kafka, older} {
 		version := kafka.version
 		for _, tool := range [][]string{
 			{featureTool, "--bootstrap-server", broker.brokerAddress(), "describe"},

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"kstorage/features"
@@ -29,9 +28,6 @@ func testedKafkas(t *testing.T) []string {
 	return []string{kafkajars.Patch("4.0")}
 }
 
-// olderReleases has one *release for each version, so that only one test makes its archive.
-var olderReleases sync.Map
-
 // releaseOf returns an older Kafka, and the directory with its jars.
 func releaseOf(t *testing.T, version string) (*release, string) {
 	t.Helper()
@@ -39,13 +35,11 @@ func releaseOf(t *testing.T, version string) (*release, string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newRelease(version, jars)
-	r.jars, err = kafkajars.ClassPath(jars)
+	r, err := newRelease(version, jars)
 	if err != nil {
 		t.Fatal(err)
 	}
-	shared, _ := olderReleases.LoadOrStore(version, r)
-	return shared.(*release), jars
+	return r, jars
 }
 
 // engineOf returns the servers of an older Kafka, and kstorage in the distribution of that to format for them.

@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"kstorage/interop/kafkajars"
 )
 
 // TestKafkaJoinsMakeRun starts a node with `make run`, and a real broker with the commands that this prints.
@@ -27,7 +25,7 @@ func TestKafkaJoinsMakeRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	scripts := t.TempDir()
-	if err := kafkajars.WriteScripts(scripts, filepath.Dir(lab.kafka.jars), lab.logConfig); err != nil {
+	if err := lab.kafka.jvm.WriteScripts(scripts); err != nil {
 		t.Fatal(err)
 	}
 	start := func(id int, command string) *server {

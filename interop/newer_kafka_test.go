@@ -5,7 +5,6 @@ package interop
 import (
 	"errors"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -24,17 +23,12 @@ type newerLog struct {
 func (f newerLog) kafka(t *testing.T) *release {
 	t.Helper()
 	classes := t.TempDir()
-	compile := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", classes, "-cp", lab.kafka.jars,
-		"java/org/apache/kafka/metadata/MetadataRecordSerde.java")
-	if out, err := compile.CombinedOutput(); err != nil {
-		t.Fatalf("%q: %v\n%s", compile.Args, err, out)
+	if err := lab.kafka.jvm.Compile(classes, "java/org/apache/kafka/metadata/MetadataRecordSerde.java"); err != nil {
+		t.Fatal(err)
 	}
 	writeFile(t, filepath.Join(classes, "future.properties"),
 		fmt.Sprintf("wider.record=%s\nnew.version=%t\nnew.type=%t\n", f.widerRecord, f.newVersion, f.newType))
-	// The JVM ignores the archive of another class path. Naming it only saves the time to make a new one.
-	lab.kafka.archived.Do(func() { lab.kafka.makeArchive(t) })
-	jars := classes + string(filepath.ListSeparator) + lab.kafka.jars
-	return &release{version: "of the future", jars: jars, archive: lab.kafka.archive}
+	return &release{version: "of the future", jvm: lab.kafka.jvm.WithOverrides(classes)}
 }
 
 // TestNewerKafka leaves `format --auto` in the start line of a cluster whose Kafka is newer than kstorage.

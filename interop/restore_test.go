@@ -12,8 +12,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"kstorage/interop/kafkajars"
 )
 
 // TestRestore begins a new cluster with the backup of a Kafka controller. Its topics, users, ACLs and
@@ -99,12 +97,7 @@ func TestRestoreUnderRunningConsumer(t *testing.T) {
 	c.start(t, ofKafka, broker)
 	produce(t, broker, "orders")
 
-	version := kafkajars.Patch("3.9")
-	jars, err := kafkajars.Version("pom.xml", version)
-	if err != nil {
-		t.Fatal(err)
-	}
-	consumer := runServer(t, &node{}, newRelease(version, jars).java("off",
+	consumer := runServer(t, &node{}, kafka39(t).java("off",
 		"org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", broker.brokerAddress(),
 		"--topic", "orders", "--partition", "0", "--offset", "earliest", "--property", "print.offset=true"))
 	consumer.wait(t, `^Offset:0\ta`)

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"errors"
 	"net"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -49,13 +48,12 @@ func TestKerberosAndOAuth(t *testing.T) {
 
 // newKafkaFeatures returns the arguments of WithOptions up to the system properties. It has Strimzi's handler.
 func newKafkaFeatures(t *testing.T) []string {
-	jars, err := kafkajars.Version("strimzi/pom.xml", "oauth-client-0.17.1")
+	jars, err := kafkajars.Pinned("strimzi/pom.xml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	compile := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", lab.classes, "java/WithOptions.java")
-	if out, err := compile.CombinedOutput(); err != nil {
-		t.Fatalf("%q: %v\n%s", compile.Args, err, out)
+	if err := lab.kafka.jvm.Compile(lab.classes, "java/WithOptions.java"); err != nil {
+		t.Fatal(err)
 	}
 	return []string{jars}
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -138,9 +137,7 @@ func (c *watchedCluster) addSidecar(b *watchedBroker) (inbound, outbound *sideca
 }
 
 func (c *watchedCluster) startBroker(b *watchedBroker) {
-	lab.kafka.archived.Do(func() { lab.kafka.makeArchive(c.T) })
-	args := []string{"-XX:SharedArchiveFile=" + lab.kafka.archive, "InteropHost", "server", b.Config()}
-	c.run(b.Node, lab.kafka.java("info", slices.Concat(b.jvm, args)...))
+	c.run(b.Node, lab.kafka.serverWith(b.jvm, b.Config()))
 }
 
 // await waits until the log of a node matches a pattern, and returns the match with its groups.

@@ -10,13 +10,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"kstorage/interop/kafkajars"
 	"kstorage/interop/toolhost"
 )
 
@@ -163,8 +161,8 @@ func (h *toolHost) run(class string, args ...string) (result, error) {
 }
 
 func (h *toolHost) start() error {
-	cmd := lab.kafka.java("warn", "InteropHost", "tools")
-	cmd.Args = slices.Insert(cmd.Args, 1, "--add-exports=java.base/sun.security.tools.keytool=ALL-UNNAMED")
+	const exportKeyTool = "--add-exports=java.base/sun.security.tools.keytool=ALL-UNNAMED"
+	cmd := lab.kafka.java("warn", exportKeyTool, "InteropHost", "tools")
 	results, stdout, err := os.Pipe()
 	if err != nil {
 		return err
@@ -189,11 +187,7 @@ func (h *toolHost) stop() {
 
 // java returns a JVM with the release's jars and the classes of the tests.
 func (r *release) java(logLevel string, args ...string) *exec.Cmd {
-	flags := append(strings.Fields(kafkajars.QuickJVM),
-		"-Djava.awt.headless=true", "-Dfile.encoding=UTF-8", "-Duser.timezone=UTC",
-		"-Dlog4j2.configurationFile="+lab.logConfig, "-Dinterop.log.level="+logLevel,
-		"-cp", r.jars+string(filepath.ListSeparator)+lab.classes)
-	cmd := exec.Command("java", append(flags, args...)...)
+	cmd := r.jvm.Command(logLevel, append([]string{"-Dfile.encoding=UTF-8"}, args...)...)
 	cmd.Dir = lab.scratch
 	return cmd
 }

@@ -5,7 +5,6 @@ package interop
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -52,12 +51,13 @@ func fillLab() error {
 		return err
 	}
 	lab.classes = filepath.Join(lab.scratch, "classes")
-	compile := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", lab.classes,
-		"-cp", filepath.Join(jars, "*"), "java/InteropHost.java", "java/Traffic.java")
-	if out, err := compile.CombinedOutput(); err != nil {
-		return fmt.Errorf("%q: %w\n%s", compile.Args, err, out)
+	lab.kafka, err = newRelease(version, jars)
+	if err != nil {
+		return err
 	}
-	lab.kafka = newRelease(version, jars)
+	if err := lab.kafka.jvm.Compile(lab.classes, "java/InteropHost.java", "java/Traffic.java"); err != nil {
+		return err
+	}
 	lab.tools = &toolHost{}
 
 	lab.kstorage, err = programUnderTest("kstorage")

@@ -4,20 +4,19 @@ package interop
 
 import (
 	"context"
-	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	harness "kstorage/internal/testing/cluster"
+	"kstorage/interop/kafkajars"
 )
 
 const serverLimit = harness.Timeout // for each step of a server; most take a second or two
@@ -62,14 +61,17 @@ type server struct {
 
 // release is a version of Apache Kafka.
 type release struct {
-	version  string
-	jars     string // a class path
-	archive  string // the JVM's archive of the classes of a server
-	archived sync.Once
+	version string
+	jars    string // a pattern that matches the jars
+	jvm     kafkajars.JVM
 }
 
-func newRelease(version, jars string) *release {
-	return &release{version: version, jars: filepath.Join(jars, "*"), archive: jars + ".jsa"}
+func newRelease(version, jars string) (*release, error) {
+	jvm, err := kafkajars.NewArchivedJVM(jars, lab.logConfig)
+	if err != nil {
+		return nil, err
+	}
+	return &release{version: version, jars: filepath.Join(jars, "*"), jvm: jvm.WithClasses(lab.classes)}, nil
 }
 
 // start starts a real Kafka server for n.
@@ -78,28 +80,15 @@ func (r *release) start(t *testing.T, n *node) *server {
 	return runServer(t, n, r.serverCommand(t, n))
 }
 
-// serverCommand returns the JVM of a server. It reads its classes from an archive, and so starts in half the time.
+// serverCommand returns the JVM of a server.
 func (r *release) serverCommand(t *testing.T, n *node) *exec.Cmd {
 	t.Helper()
-	r.archived.Do(func() { r.makeArchive(t) })
-	return r.java("info", "-XX:SharedArchiveFile="+r.archive, "InteropHost", "server", n.config)
+	return r.serverWith(nil, n.config)
 }
 
-// makeArchive makes the archive, unless an earlier run has left it.
-func (r *release) makeArchive(t *testing.T) {
-	t.Helper()
-	if _, err := os.Stat(r.archive); err == nil {
-		return
-	}
-	n := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1"})
-	byKstorage.format(t, n.write(t, staticVoters(n)), "--kafka-version", r.version)
-	partial := fmt.Sprintf("%s.%d", r.archive, os.Getpid())
-	s := runServer(t, n, r.java("info", "-XX:ArchiveClassesAtExit="+partial, "-cp", r.jars, "kafka.Kafka", n.config))
-	s.wait(t, started)
-	stopServers(t, s)
-	if err := os.Rename(partial, r.archive); err != nil {
-		t.Fatal(err)
-	}
+// serverWith returns the JVM of a server with system properties, each in the form -DNAME=VALUE.
+func (r *release) serverWith(properties []string, config string) *exec.Cmd {
+	return r.java("info", slices.Concat(properties, []string{"InteropHost", "server", config})...)
 }
 
 func startServer(t *testing.T, n *node) *server {

@@ -121,9 +121,7 @@ func (n *saslNode) start(t *testing.T) *server {
 // startWithProperties starts a Kafka server with system properties, each in the form -DNAME=VALUE.
 func startWithProperties(t *testing.T, n *node, properties ...string) *server {
 	t.Helper()
-	lab.kafka.archived.Do(func() { lab.kafka.makeArchive(t) })
-	args := append(properties, "-XX:SharedArchiveFile="+lab.kafka.archive, "InteropHost", "server", n.config)
-	return runServer(t, n, lab.kafka.java("info", args...))
+	return runServer(t, n, lab.kafka.serverWith(properties, n.config))
 }
 
 // controllersAt returns the setting with the addresses of one listener of the nodes.

@@ -7,6 +7,9 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"testing"
+
+	"kstorage/interop/kafkajars"
 )
 
 var kafkaImageName = regexp.MustCompile(`(apache/kafka|confluentinc/cp-kafka):[0-9.]+`)
@@ -63,4 +66,20 @@ func (d *docker) importKafkaImage(name string) error {
 		"--change", "ENV PATH=/opt/java/bin:/usr/local/bin:/usr/bin",
 		"--change", "VOLUME "+strings.Join(l.volumes, " "), root+".tar", name)
 	return nil
+}
+
+// Java silently ignores a class archive that does not fit an image's jars, and the tests would only get slower.
+func TestKafkaImagesUseClassArchive(t *testing.T) {
+	kafkajars.SkipUnlessArchivable(t, jars)
+	if ranOnEngine(t) {
+		return
+	}
+	d := newDocker(t)
+	for _, server := range []string{
+		"apache/kafka:" + kafkajars.Patch("4.4") + " /opt/kafka/bin/kafka-server-start.sh",
+		"confluentinc/cp-kafka:7.9.1 kafka-server-start",
+	} {
+		d.sh("docker run --rm -e JAVA_TOOL_OPTIONS=-Xlog:class+load " + server + " --version >classes.log")
+		d.expect("shared objects file", "grep -F 'kafka.Kafka source:' classes.log")
+	}
 }

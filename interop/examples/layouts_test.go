@@ -64,23 +64,29 @@ exec %[2]s/kafka-server-start%[3]s $settings
 
 // write puts Kafka's jars, scripts and directories below root.
 func (l layout) write(root string) error {
-	const logConfig = "/etc/kafka/log4j2.properties"
-	scripts := newDir()
-	run := fmt.Sprintf(runScript, l.defaults, l.bin, l.suffix)
-	err := errors.Join(kafkajars.WriteScripts(scripts, l.libs, logConfig), cluster.WriteProgram(scripts+"/run", run))
+	cached, err := kafkajars.NewArchivedJVM(filepath.Join(jars, "kafka-"+l.version), "../java/log4j2.properties")
 	if err != nil {
 		return err
 	}
-	// Kafka 3.9 logs as newer versions do if the binding of slf4j to Log4j 1 is left out.
-	return shell(`root=$1 jars=$2 scripts=$3 bin=$4 suffix=$5 libs=$6 clients=$7 run=$8
-		umask 022; install -D -m 644 ../java/log4j2.properties "$root$9"; cd "$root"
+	clients := "kafka-clients-" + l.clientsVersion + ".jar"
+	jvm, err := cached.CopyTo(kafkajars.Image{Root: root, Libs: l.libs, ClientsJar: clients})
+	if err != nil {
+		return err
+	}
+	scripts := newDir()
+	err = errors.Join(
+		jvm.WriteScripts(scripts),
+		jvm.WriteScript(scripts+"/kafka-storage.sh", "kafka.tools.StorageTool"),
+		cluster.WriteProgram(scripts+"/run", fmt.Sprintf(runScript, l.defaults, l.bin, l.suffix)),
+	)
+	if err != nil {
+		return err
+	}
+	return shell(`root=$1 scripts=$2 bin=$3 suffix=$4 run=$5
+		umask 022; cd "$root"
 		install -d -o 1000 -g 0 var/lib/kafka var/lib/kafka/data etc/kafka/secrets mnt/shared/config
 		install -d -m 1777 tmp; install -D "$scripts/run" ".$run"
-		mkdir -p ".$bin" ".$libs"
-		sed 's/ kafka.Kafka / kafka.tools.StorageTool /' "$scripts/kafka-server-start.sh" >"$scripts/kafka-storage.sh"
-		for script in "$scripts"/*.sh; do install "$script" ".$bin/$(basename "$script" .sh)$suffix"; done
-		cd ".$libs"; install -m 644 "$jars"/*.jar .; rm -f slf4j-reload4j*
-		jar=$(echo kafka-clients-*); [ $jar = "$clients" ] || mv $jar "$clients"`,
-		root, filepath.Join(jars, "kafka-"+l.version), scripts, l.bin, l.suffix, l.libs,
-		"kafka-clients-"+l.clientsVersion+".jar", l.run, logConfig)
+		mkdir -p ".$bin"
+		for script in "$scripts"/*.sh; do install "$script" ".$bin/$(basename "$script" .sh)$suffix"; done`,
+		root, scripts, l.bin, l.suffix, l.run)
 }

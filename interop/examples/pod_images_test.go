@@ -37,7 +37,7 @@ func buildKstorage(root string) error {
 
 // buildWithMounts fills a root directory. Java and the shell are those of this machine.
 func (l layout) buildWithMounts(root string) error {
-	return errors.Join(l.write(root), shell(`cd "$1"; umask 022; mkdir dev opt/java usr
+	return errors.Join(l.write(root), shell(`cd "$1"; umask 022; mkdir -p dev opt/java usr
 		for d in null random urandom; do touch dev/$d; mount --bind /dev/$d dev/$d; done
 		java=$(readlink -f "$(command -v java)"); ln -s "$java" opt/java/java
 		for d in /usr /bin /lib /lib64 /etc/java* "${java%/bin/java}"; do

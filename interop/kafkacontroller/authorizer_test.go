@@ -5,8 +5,6 @@ package kafkacontroller
 import (
 	"bytes"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -21,8 +19,12 @@ func TestAuthorizer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	jvm, err := kafkajars.NewJVM(jars, "../java/log4j2.properties")
+	if err != nil {
+		t.Fatal(err)
+	}
 	lines := oracle.AuthorizerLines(*seedFlag, 60**clustersFlag)
-	cmd := exec.Command("java", "-Xmx512m", "-cp", filepath.Join(jars, "*"), "../java/Authorize.java")
+	cmd := jvm.Command("error", "../java/Authorize.java")
 	cmd.Stdin = strings.NewReader(strings.Join(lines, "\n") + "\n")
 	var failure bytes.Buffer
 	cmd.Stderr = &failure

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -33,22 +32,23 @@ func Start(interop string) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
+	source := filepath.Join(interop, "java")
+	jvm, err := kafkajars.NewJVM(jars, filepath.Join(source, "log4j2.properties"))
+	if err != nil {
+		return nil, err
+	}
 	classes, err := os.MkdirTemp("", "kafkacontroller-")
 	if err != nil {
 		return nil, err
 	}
-	path := filepath.Join(jars, "*") + string(filepath.ListSeparator) + classes
-	source := filepath.Join(interop, "java")
-	javac := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-nowarn", "-cp", path, "-d", classes,
+	err = jvm.Compile(classes,
 		filepath.Join(source, "ControllerHost.java"), filepath.Join(source, "org/apache/kafka/controller/Sessions.java"))
-	if out, err := javac.CombinedOutput(); err != nil {
+	if err != nil {
 		os.RemoveAll(classes)
-		return nil, fmt.Errorf("compile ControllerHost.java: %w\n%s", err, out)
+		return nil, err
 	}
 	h := &Host{version: version, classes: classes}
-	cmd := exec.Command("java", "-Xmx512m", "-XX:+UseSerialGC",
-		"-Dlog4j2.configurationFile="+filepath.Join(source, "log4j2.properties"), "-Dinterop.log.level=off",
-		"-cp", path, "ControllerHost")
+	cmd := jvm.WithClasses(classes).Command("off", "ControllerHost")
 	from, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err

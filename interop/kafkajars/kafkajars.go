@@ -1,12 +1,14 @@
 // Package kafkajars fetches the jars of Apache Kafka with Maven, once per version, into the user's cache directory.
+// It also owns the flags, the class path and the class archive of each JVM that runs them in a test.
 // Environment variables change the defaults:
 //
 //	INTEROP_KAFKA  the version (default: the one in pom.xml)
-//	INTEROP_CACHE  the directory for the jars (default: kstorage in the user's cache directory)
+//	INTEROP_CACHE  the directory for the jars and archives (default: kstorage in the user's cache directory)
 package kafkajars
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -14,7 +16,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"syscall"
+	"sync"
 )
 
 // Get returns the version of Kafka and the directory with its jars and their dependencies. It fetches them if they are
@@ -30,23 +32,32 @@ func Get(pom string) (version, dir string, err error) {
 
 // Version is Get for the given version of Kafka.
 func Version(pom, version string) (dir string, err error) {
-	cache := os.Getenv("INTEROP_CACHE")
-	if cache == "" {
-		user, err := os.UserCacheDir()
-		if err != nil {
-			return "", fmt.Errorf("find a cache directory for Kafka's jars (INTEROP_CACHE sets one): %w", err)
-		}
-		cache = filepath.Join(user, "kstorage")
+	cache, err := cacheDir()
+	if err != nil {
+		return "", err
 	}
 	dir = filepath.Join(cache, "kafka-"+version)
-	err = checkJava()
-	if _, missing := os.Stat(dir); missing != nil {
+	err = checkJavaOnce()
+	if !exists(dir) {
 		err = errors.Join(err, checkMaven())
-		if err == nil {
-			err = fetch(pom, version, dir)
-		}
 	}
-	return dir, err
+	if err != nil {
+		return "", err
+	}
+	return dir, createOnce(dir, func(partial string) error {
+		fmt.Fprintf(os.Stderr, "fetching the jars of %s with Maven into %s\n", pom, dir)
+		return fetch(pom, version, partial)
+	})
+}
+
+// Pinned is Version for a pom.xml that names all its versions itself. The name of the directory has the file's hash, so
+// a change fetches again.
+func Pinned(pom string) (dir string, err error) {
+	text, err := os.ReadFile(pom)
+	if err != nil {
+		return "", err
+	}
+	return Version(pom, fmt.Sprintf("tests-%.4x", sha256.Sum256(text)))
 }
 
 func versionOf(pom string) (string, error) {
@@ -63,6 +74,9 @@ func versionOf(pom string) (string, error) {
 	}
 	return string(match[1]), nil
 }
+
+// checkJavaOnce saves the start of a JVM in each further test.
+var checkJavaOnce = sync.OnceValue(checkJava)
 
 func checkJava() error {
 	const fix = "install a JDK, version 17 or newer, and put its bin directory on the PATH " +
@@ -91,49 +105,14 @@ func checkMaven() error {
 	return nil
 }
 
-// lock waits until no other test fetches into cache, because two runs of Maven can corrupt its local repository.
-// Closing the file releases the lock.
-func lock(cache string) (*os.File, error) {
-	if err := os.MkdirAll(cache, 0o755); err != nil {
-		return nil, err
-	}
-	file, err := os.Open(cache)
-	if err != nil {
-		return nil, err
-	}
-	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX); err != nil {
-		file.Close()
-		return nil, fmt.Errorf("lock %s: %w", cache, err)
-	}
-	return file, nil
-}
-
-// fetch fills dir. Maven first puts the jars into a temporary directory beside it, so dir exists only when it is
-// complete.
+// fetch creates dir with the jars.
 func fetch(pom, version, dir string) error {
-	locked, err := lock(filepath.Dir(dir))
-	if err != nil {
-		return err
-	}
-	defer locked.Close()
-	if _, err := os.Stat(dir); err == nil { // another test has fetched it meanwhile
-		return nil
-	}
-	partial, err := os.MkdirTemp(filepath.Dir(dir), "partial-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(partial)
-	fmt.Fprintf(os.Stderr, "fetching Apache Kafka %s with Maven into %s\n", version, dir)
 	mvn := exec.Command("mvn", "-q", "-B", "-f", pom, "-Dkafka.version="+version,
-		"dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+partial)
-	// Maven ends before the optimizing compiler pays off. The user's options come last, and win.
-	mvn.Env = append(os.Environ(), "MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
+		"dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+dir)
+	// The user's options come last, and win.
+	mvn.Env = append(os.Environ(), "MAVEN_OPTS="+quickCompiler+" "+os.Getenv("MAVEN_OPTS"))
 	if out, err := mvn.CombinedOutput(); err != nil {
 		return fmt.Errorf("fetch Apache Kafka %s: %w\n%s", version, err, out)
 	}
-	if err := os.Chmod(partial, 0o755); err != nil {
-		return err
-	}
-	return os.Rename(partial, dir)
+	return os.Chmod(dir, 0o755)
 }

@@ -2,17 +2,17 @@ package kafkajars
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
+	"kstorage/internal/base/shell"
 	"kstorage/internal/testing/cluster"
 )
 
-// QuickJVM are options for a JVM that starts quickly and stays small: the machine may have only two cores, and runs
-// several. Verifying the bytecode of Kafka's jars would take a quarter of a tool's time.
-const QuickJVM = "-Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData " +
-	"-XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote"
+const (
+	serverClass  = "kafka.Kafka"
+	storageClass = "kafka.tools.StorageTool"
+)
 
 // scripts has the scripts of a Kafka distribution that the documentation uses, with their classes.
 var scripts = map[string]string{
@@ -23,43 +23,38 @@ var scripts = map[string]string{
 	"kafka-dump-log.sh":            "org.apache.kafka.tools.DumpLogSegments",
 	"kafka-leader-election.sh":     "org.apache.kafka.tools.LeaderElectionCommand",
 	"kafka-reassign-partitions.sh": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
-	"kafka-server-start.sh":        "kafka.Kafka",
+	"kafka-server-start.sh":        serverClass,
 	"kafka-topics.sh":              "org.apache.kafka.tools.TopicCommand",
 }
 
-// WriteScripts writes scripts into dir, with the names of those in the bin directory of a Kafka distribution. They run
-// classes of the directory jars. logConfig is the path of log4j2.properties, for which they set interop.log.level.
+// WriteScripts writes the scripts of a NewArchivedJVM into dir.
 func WriteScripts(dir, jars, logConfig string) error {
+	j, err := NewArchivedJVM(jars, logConfig)
+	if err != nil {
+		return err
+	}
+	return j.WriteScripts(dir)
+}
+
+// WriteScripts writes scripts into dir, with the names of those in the bin directory of a Kafka distribution.
+func (j JVM) WriteScripts(dir string) error {
 	for name, class := range scripts {
-		level := "error"
-		if class == "kafka.Kafka" {
-			level = "info"
-		}
-		text := fmt.Sprintf("#!/bin/sh\nexec java "+QuickJVM+" "+
-			"'-Dlog4j2.configurationFile=%s' -Dinterop.log.level=%s -cp '%s/*' %s \"$@\"\n",
-			logConfig, level, jars, class)
-		if err := cluster.WriteProgram(filepath.Join(dir, name), text); err != nil {
+		if err := j.WriteScript(filepath.Join(dir, name), class); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// ClassPath returns a class path of the directory jars, with which each release logs through Log4j 2. For Kafka 3.9, it
-// leaves out only the binding of slf4j to Log4j 1, because that release itself needs Log4j 1 for its log levels.
-func ClassPath(jars string) (string, error) {
-	entries, err := os.ReadDir(jars)
-	if err != nil {
-		return "", err
+// WriteScript writes a script that runs a class. A tool logs only its errors.
+func (j JVM) WriteScript(path, class string) error {
+	level := "error"
+	if class == serverClass {
+		level = "info"
 	}
-	var paths []string
-	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), "slf4j-reload4j") {
-			paths = append(paths, filepath.Join(jars, e.Name()))
-		}
+	var words []string
+	for _, word := range j.Command(level, class).Args {
+		words = append(words, shell.Quote(word))
 	}
-	if len(paths) == len(entries) {
-		return filepath.Join(jars, "*"), nil
-	}
-	return strings.Join(paths, string(filepath.ListSeparator)), nil
+	return cluster.WriteProgram(path, fmt.Sprintf("#!/bin/sh\nexec %s \"$@\"\n", strings.Join(words, " ")))
 }

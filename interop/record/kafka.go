@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -29,15 +28,14 @@ const (
 
 // kafka is the release that is recorded.
 type kafka struct {
-	version   string // such as 4.4.0
-	release   string // such as 4.4
-	older     bool   // testdata has a newer release
-	jars      string
-	classPath string
-	logConfig string
-	scratch   string
-	work      string // the working directory of the tools, $WORK in the recordings
-	tools     *host
+	version string // such as 4.4.0
+	release string // such as 4.4
+	older   bool   // testdata has a newer release
+	jars    string
+	jvm     kafkajars.JVM
+	scratch string
+	work    string // the working directory of the tools, $WORK in the recordings
+	tools   *host
 }
 
 var versionText = regexp.MustCompile(`^(\d+\.\d+)\.\d+$`)
@@ -66,11 +64,7 @@ func (k *kafka) prepare() (err error) {
 	if err != nil {
 		return err
 	}
-	jars, err := kafkajars.ClassPath(k.jars)
-	if err != nil {
-		return err
-	}
-	k.logConfig, err = filepath.Abs("interop/java/log4j2.properties")
+	jvm, err := kafkajars.NewJVM(k.jars, "interop/java/log4j2.properties")
 	if err != nil {
 		return err
 	}
@@ -85,9 +79,9 @@ func (k *kafka) prepare() (err error) {
 	if err := k.writeHosts(); err != nil {
 		return err
 	}
-	k.classPath = jars + string(filepath.ListSeparator) + k.scratch
-	_, err = output(exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", jars, "-d", k.scratch,
-		"interop/java/InteropHost.java", "interop/java/EmbeddedServer.java", "interop/java/Tables.java"))
+	k.jvm = jvm.WithClasses(k.scratch)
+	err = jvm.Compile(k.scratch,
+		"interop/java/InteropHost.java", "interop/java/EmbeddedServer.java", "interop/java/Tables.java")
 	if err != nil {
 		return err
 	}
@@ -112,9 +106,8 @@ func (k *kafka) close() {
 
 // java returns a JVM whose results depend neither on the user's environment nor on a name server.
 func (k *kafka) java(dir string, env []string, args ...string) *exec.Cmd {
-	flags := []string{"-Djdk.net.hosts.file=" + filepath.Join(k.scratch, "hosts"),
-		"-Dlog4j2.configurationFile=" + k.logConfig, "-Dinterop.log.level=off", "-cp", k.classPath}
-	cmd := exec.Command("java", slices.Concat(strings.Fields(kafkajars.QuickJVM), flags, args)...)
+	hosts := "-Djdk.net.hosts.file=" + filepath.Join(k.scratch, "hosts")
+	cmd := k.jvm.Command("off", append([]string{hosts}, args...)...)
 	cmd.Dir = dir
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TZ=UTC", "LC_ALL=C.UTF-8"}, env...)
 	return cmd

@@ -3,7 +3,6 @@
 package pages
 
 import (
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -14,10 +13,8 @@ import (
 func TestKafkaPages(t *testing.T) {
 	_, jars, err := kafkajars.Get(root + "interop/pom.xml")
 	check(t, err)
-	logConfig, err := filepath.Abs(root + "interop/java/log4j2.properties")
-	check(t, err)
 	bin := build(t)
-	check(t, kafkajars.WriteScripts(bin, jars, logConfig))
+	check(t, kafkajars.WriteScripts(bin, jars, root+"interop/java/log4j2.properties"))
 	checkPages(t, bin, func(steps []step) []step {
 		if !slices.ContainsFunc(steps, needsKafka) {
 			return nil

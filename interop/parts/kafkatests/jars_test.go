@@ -4,10 +4,7 @@ package kafkatests
 
 import (
 	"archive/zip"
-	"crypto/sha256"
-	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -17,13 +14,9 @@ import (
 	"kstorage/interop/kafkajars"
 )
 
-// fetchJars returns the directory with the jars of pom.xml. Its name has the file's hash, so a change fetches again.
+// fetchJars returns the directory with the jars of pom.xml.
 func fetchJars(t *testing.T) string {
-	pom, err := os.ReadFile("pom.xml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir, err := kafkajars.Version("pom.xml", fmt.Sprintf("tests-%.4x", sha256.Sum256(pom)))
+	dir, err := kafkajars.Pinned("pom.xml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,36 +7,30 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"kstorage/internal/testing/programs"
-	"kstorage/interop/parts"
+	"kstorage/interop/kafkajars"
 )
-
-const installJDK = "install a JDK, version 17 or newer (Debian: apt-get install default-jdk-headless)"
-
-// quickStart saves the processor time that a JVM invests for a long life.
-var quickStart = []string{
-	"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
-}
 
 // A jvm runs each class in a process of its own, so that a failed test cannot spoil the other classes.
 type jvm struct {
-	java    string
+	java    kafkajars.JVM
 	options []string
 }
 
 func newJVM(t *testing.T, tested controller, jars string) jvm {
-	libraries := filepath.Join(jars, "*")
 	resources, err := filepath.Abs("java/resources")
 	if err != nil {
 		t.Fatal(err)
 	}
-	options := []string{"-Xmx2g", "-Dlog4j2.configurationFile=" + filepath.Join(resources, "log4j2.properties")}
+	libraries, err := kafkajars.NewJVM(jars, filepath.Join(resources, "log4j2.properties"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	options := []string{"-Xmx2g"} // one JVM runs all brokers of a test
 	classPath := []string{compile(t, "java/runner", libraries), resources}
 	if tested == kstorage {
 		program, err := programs.Build(t.TempDir(), "kstorage")
@@ -46,21 +40,18 @@ func newJVM(t *testing.T, tested controller, jars string) jvm {
 		options = append(options, "-Dkstorage.program="+program)
 		classPath = append(classPath, compile(t, "java/controller", libraries))
 	}
-	classPath = append(classPath, libraries)
-	options = append(options, "-cp", strings.Join(classPath, ":"))
-	return jvm{parts.Program(t, "java", installJDK), slices.Concat(quickStart, options)}
+	return jvm{libraries.WithOverrides(classPath...), options}
 }
 
 // compile returns a directory with the classes of the sources in dir.
-func compile(t *testing.T, dir, libraries string) string {
+func compile(t *testing.T, dir string, libraries kafkajars.JVM) string {
 	sources, err := filepath.Glob(filepath.Join(dir, "*.java"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	classes := t.TempDir()
-	args := append([]string{"-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", libraries, "-d", classes}, sources...)
-	if out, err := exec.Command(parts.Program(t, "javac", installJDK), args...).CombinedOutput(); err != nil {
-		t.Fatalf("compile %s: %v\n%s", dir, err, out)
+	if err := libraries.Compile(classes, sources...); err != nil {
+		t.Fatal(err)
 	}
 	return classes
 }
@@ -79,7 +70,7 @@ func (j jvm) run(class, methods, dir, scratch string) error {
 	}
 	defer log.Close()
 	args := slices.Concat(j.options, []string{"-Djava.io.tmpdir=" + scratch, "runner.RunClass", class, methods, dir})
-	cmd := exec.Command(j.java, args...)
+	cmd := j.java.Command("warn", args...)
 	cmd.Dir = scratch
 	cmd.Stdout = log
 	cmd.Stderr = log
