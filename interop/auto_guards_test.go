@@ -97,7 +97,7 @@ func TestAutoEditedVoters(t *testing.T) {
 // TestAutoHearsKafkaBroker empties the only controller under a running broker, which keeps calling its address.
 func TestAutoHearsKafkaBroker(t *testing.T) {
 	t.Parallel()
-	for _, r := range []*release{lab.kafka, kafka39(t)} {
+	for _, r := range testedReleases(t) {
 		dir := t.TempDir()
 		controller := quorumOf(t, dir, 1)[0]
 		s := startAuto(t, controller, "--release-version", r.version)

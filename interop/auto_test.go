@@ -209,6 +209,9 @@ func TestAutoKeepsOtherReplicas(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]*release{"newest": lab.kafka, "3.9": kafka39(t), "data disk": lab.kafka} {
 		t.Run(name, func(t *testing.T) {
+			if name == "newest" {
+				sweep.Only(t) // the other cases have this loss and this release
+			}
 			dir := t.TempDir()
 			line := autoKafka(r)
 			controller := quorumOf(t, dir, 1)[0]

@@ -21,11 +21,7 @@ import (
 // peer from which it could fetch a lost record. The sweep adds Kafka 3.9, and shows that Kafka stops without the fix.
 func TestAutoZeroedFiles(t *testing.T) {
 	t.Parallel()
-	releases := []*release{lab.kafka}
-	if sweep.Enabled(t) {
-		releases = append(releases, kafka39(t))
-	}
-	for _, r := range releases {
+	for _, r := range testedReleases(t) {
 		t.Run(r.version, func(t *testing.T) { followFixesOfZeroedFiles(t, r) })
 	}
 }

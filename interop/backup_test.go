@@ -12,12 +12,17 @@ import (
 	"testing"
 
 	"kstorage/interop/kafkajars"
+	"kstorage/interop/sweep"
 )
 
 // TestStatusAndBackup runs both commands against a leader of each kind, with TLS, SASL and ACLs.
 func TestStatusAndBackup(t *testing.T) {
 	t.Parallel()
-	for _, e := range []engine{ofKstorage, ofKafka, engineOf(t, kafkajars.Patch("3.9"))} {
+	engines := []engine{ofKstorage, ofKafka}
+	if sweep.Enabled(t) {
+		engines = append(engines, engineOf(t, kafkajars.Patch("3.9")))
+	}
+	for _, e := range engines {
 		t.Run(e.name, func(t *testing.T) {
 			c := startOperated(t, e)
 			c.checkBackup(t)

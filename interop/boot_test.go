@@ -58,10 +58,18 @@ func TestServersBoot(t *testing.T) {
 		t.Run(level, func(t *testing.T) {
 			t.Parallel()
 			t.Run("initial controllers with an observer and a broker", func(t *testing.T) {
+				if level != levels[0] {
+					sweep.Only(t)
+				}
 				bootInitialControllers(t, level)
 			})
 			t.Run("standalone with two directories", func(t *testing.T) { bootStandalone(t, level) })
-			t.Run("static voters with a broker by kafka-storage", func(t *testing.T) { bootStatic(t, level) })
+			t.Run("static voters with a broker by kafka-storage", func(t *testing.T) {
+				if level != levels[0] {
+					sweep.Only(t)
+				}
+				bootStatic(t, level)
+			})
 		})
 	}
 }

@@ -34,6 +34,9 @@ func TestCrashImages(t *testing.T) {
 	}
 	for name, r := range map[string]*release{"newest": lab.kafka, "3.9": kafka39(t)} {
 		t.Run(name, func(t *testing.T) {
+			if name == "3.9" {
+				sweep.Only(t)
+			}
 			images := crashImages(t, r, count)
 			t.Run("auto", func(t *testing.T) { judgeImages(t, images) })
 			t.Run("failed start", func(t *testing.T) { images[0].failToStart(t, r) })

@@ -40,7 +40,8 @@
 //
 // Each other support file serves a few scenarios. Most are named after them, as support_outage_cluster_test.go is after
 // outage_test.go. The others run a third party's server (kdc, samba, keycloak), stand in for one (sidecar,
-// simulated_broker), disturb a cluster (churn, leader_changes), or compare the tools (trial, deliberate, dump).
+// simulated_broker), disturb a cluster (churn, leader_changes), or compare the tools (trial, deliberate, dump,
+// quorum_tools).
 //
 // # A new scenario
 //

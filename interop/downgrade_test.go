@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	harness "kstorage/internal/testing/cluster"
+	"kstorage/interop/sweep"
 )
 
 // TestDowngradeToKafka bootstraps a cluster with mTLS and without a cluster id, and leaves 4.4-KIP1262 while a voter is
@@ -25,6 +26,7 @@ import (
 func TestDowngradeToKafka(t *testing.T) {
 	t.Parallel()
 	t.Run("unformatted", func(t *testing.T) {
+		sweep.Only(t)
 		c := newDowngraded(t)
 		for _, n := range c.nodes() {
 			n.properties = append(n.properties, "controller.quorum.bootstrap.servers=", staticVoters(c.controllers...))

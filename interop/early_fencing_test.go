@@ -198,6 +198,9 @@ func TestEarlyFencingAfterDeadHost(t *testing.T) {
 	t.Parallel()
 	for name, crashes := range map[string]bool{"crash": true, "sidecar": false} {
 		t.Run(name, func(t *testing.T) {
+			if !crashes {
+				sweep.Only(t)
+			}
 			t.Parallel()
 			startWatchedCluster(t, 1, "PLAINTEXT", longSession).failBothReplicas(crashes)
 		})

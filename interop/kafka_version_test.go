@@ -28,6 +28,14 @@ func testedKafkas(t *testing.T) []string {
 	return []string{kafkajars.Patch("4.0")}
 }
 
+// testedReleases returns the newest release, and in a sweep also Kafka 3.9.
+func testedReleases(t *testing.T) []*release {
+	if sweep.Enabled(t) {
+		return []*release{lab.kafka, kafka39(t)}
+	}
+	return []*release{lab.kafka}
+}
+
 // releaseOf returns an older Kafka, and the directory with its jars.
 func releaseOf(t *testing.T, version string) (*release, string) {
 	t.Helper()
@@ -84,6 +92,7 @@ func TestKafkaVersion(t *testing.T) {
 			t.Parallel()
 			older := engineOf(t, version)
 			t.Run("standalone controller", func(t *testing.T) {
+				sweep.Only(t)
 				t.Parallel()
 				n := newNode(t, t.TempDir(), 1, "controller", []string{"d1"})
 				n.write(t, bootstrapServers(n))
@@ -104,6 +113,7 @@ func TestKafkaVersion(t *testing.T) {
 				bootOlder(t, version, older, "0", nil, controller.write(t, quorum), broker.write(t, quorum))
 			})
 			t.Run("initial controllers and a broker", func(t *testing.T) {
+				sweep.Only(t)
 				t.Parallel()
 				dir := t.TempDir()
 				nodes := []*node{

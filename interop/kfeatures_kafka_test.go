@@ -84,6 +84,7 @@ func TestFeaturesOfKafka(t *testing.T) {
 	t.Run("4.4", func(t *testing.T) {
 		t.Parallel()
 		s := startSecured(t, "4.4-IV2")
+		t.Run("quorum", s.compareQuorum) // it only reads, so it needs no cluster of its own
 		for _, w := range s.ways() {
 			checkLevels(t, w, "metadata.version=4.4-IV2 kraft.version=1 group.version=1")
 		}

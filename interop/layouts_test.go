@@ -16,11 +16,7 @@ import (
 // format --auto.
 func TestChangedLayouts(t *testing.T) {
 	t.Parallel()
-	releases := []*release{lab.kafka}
-	if sweep.Enabled(t) {
-		releases = append(releases, kafka39(t))
-	}
-	for _, r := range releases {
+	for _, r := range testedReleases(t) {
 		t.Run(r.version+"/broker", func(t *testing.T) { leavePartitionsBehind(t, r) })
 		t.Run(r.version+"/combined", func(t *testing.T) { moveLogOfVoter(t, r, "broker,controller") })
 		t.Run(r.version+"/future", func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/raftlog"
+	"kstorage/interop/sweep"
 )
 
 // writer writes the metadata log of a node with raftlog, as a leader that is the only voter would.
@@ -205,6 +206,9 @@ func TestKafkaOpensRaftlog(t *testing.T) {
 	t.Parallel()
 	for _, q := range quorums {
 		t.Run(q.name, func(t *testing.T) {
+			if q.name == "static" {
+				sweep.Only(t)
+			}
 			t.Parallel()
 			n := newNode(t, t.TempDir(), 1, "controller", []string{"d1"})
 			byKafka.format(t, n.write(t, q.quorum(n)), q.format...)

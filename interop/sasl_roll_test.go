@@ -15,11 +15,13 @@ import (
 	"testing"
 
 	harness "kstorage/internal/testing/cluster"
+	"kstorage/interop/sweep"
 )
 
 // TestKerberosCluster has three combined nodes of Kafka whose listeners are all GSSAPI. A broker joins them with
 // format --auto, and examples/roll.sh restarts all four.
 func TestKerberosCluster(t *testing.T) {
+	sweep.Only(t)
 	t.Parallel()
 	i := startIssuers(t)
 	var nodes []*saslNode

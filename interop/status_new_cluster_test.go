@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"kstorage/interop/sweep"
 )
 
 // TestKafkaWithoutFirstLeader makes each mistake of format after which Kafka's controllers never elect a leader.
@@ -31,6 +33,9 @@ func TestKafkaWithoutFirstLeader(t *testing.T) {
 		}, "has no metadata and no initial voters"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name != "directory ids" {
+				sweep.Only(t)
+			}
 			nodes := quorumOf(t, t.TempDir(), 2)
 			for _, n := range nodes {
 				byKstorage.run(t, n, "format", c.options(t, nodes)...).require(t, 0, "Formatting")

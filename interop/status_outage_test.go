@@ -15,7 +15,7 @@ import (
 // TestStatusWithoutKafkaLeader empties two of three Kafka controllers, whose boot lines then wait under --auto.
 func TestStatusWithoutKafkaLeader(t *testing.T) {
 	t.Parallel()
-	for _, r := range []*release{lab.kafka, kafka39(t)} {
+	for _, r := range testedReleases(t) {
 		nodes := quorumOf(t, t.TempDir(), 3)
 		for _, n := range nodes {
 			n.write(t, bootstrapServers(nodes...))

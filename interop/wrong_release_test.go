@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"kstorage/interop/kafkajars"
+	"kstorage/interop/sweep"
 )
 
 // mustFormatAuto runs format --auto, and requires a text in its output.
@@ -35,6 +36,9 @@ func TestWrongRelease(t *testing.T) {
 	for _, version := range testedKafkas(t) {
 		for kraftVersion, quorum := range map[string]func(...*node) string{"0": staticVoters, "1": bootstrapServers} {
 			t.Run(version+" kraft.version "+kraftVersion, func(t *testing.T) {
+				if kraftVersion == "0" {
+					sweep.Only(t)
+				}
 				older := engineOf(t, version)
 				n := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1", "d2"})
 				n.write(t, quorum(n))

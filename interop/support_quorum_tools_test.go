@@ -14,11 +14,9 @@ var (
 	watermark = regexp.MustCompile(`(?m)^HighWatermark: .*$`)
 )
 
-// TestQuorumOfKafka describes a Kafka quorum with kstorage quorum and kafka-metadata-quorum, over listeners of each
+// compareQuorum describes a Kafka quorum with kstorage quorum and kafka-metadata-quorum, over listeners of each
 // security protocol. If a listener refuses them, both name the same exception.
-func TestQuorumOfKafka(t *testing.T) {
-	t.Parallel()
-	s := startSecured(t, "4.4-IV2")
+func (s secured) compareQuorum(t *testing.T) {
 	describe := func(w way) (ours, theirs result) {
 		args := append(slices.Clone(w.args), "describe", "--status")
 		return kstorage(t, lab.scratch, nil, append([]string{"quorum"}, args...)...), kafkaTool(t, quorumTool, args...)
