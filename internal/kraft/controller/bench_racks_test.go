@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/testing/tier"
 )
 
 // rackedCluster returns a world with a million partitions, few of which have the same replicas or directories.
@@ -40,7 +41,7 @@ func rackedCluster(b *testing.B) *world {
 		usable = append(usable, placement.Broker{ID: id, Rack: fmt.Sprint(id % racks)})
 	}
 	random := rand.New(rand.NewPCG(1, 1))
-	for n := range topics {
+	for n := range tier.Count(quickTopics, topics) {
 		topic := &record.Topic{Name: fmt.Sprint("topic-", n)}
 		binary.BigEndian.PutUint64(topic.TopicID[:], random.Uint64())
 		d.apply(topic)

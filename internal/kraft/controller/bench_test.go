@@ -11,7 +11,11 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/testing/tier"
 )
+
+// quickTopics limits the topics of a cluster under -short, which only checks that the benchmarks work.
+const quickTopics = 1000
 
 // BenchmarkHeartbeat is the heartbeat of an unfenced broker that has nothing new, in a cluster of 100.
 func BenchmarkHeartbeat(b *testing.B) {
@@ -102,6 +106,7 @@ func BenchmarkFence(b *testing.B) {
 	for _, size := range []struct{ brokers, topics, partitions int }{
 		{3, 1000, 100}, {3, 10_000, 10}, {10, 1000, 100}, {10, 10_000, 10}, {3, 4000, 100}, {10, 4000, 100},
 	} {
+		size.topics = tier.Count(quickTopics, size.topics)
 		for _, levels := range [][]record.Record{withoutELR, withELR} {
 			b.Run(fmt.Sprintf("brokers=%d/topics=%d/partitions=%d/elr=%v",
 				size.brokers, size.topics, size.partitions, len(levels) > 1), func(b *testing.B) {
@@ -119,7 +124,7 @@ func BenchmarkFence(b *testing.B) {
 
 // BenchmarkReplayFence is a follower's part of a fencing: it decodes the records, and applies them to its image.
 func BenchmarkReplayFence(b *testing.B) {
-	w := manyPartitions(b, 3, 10_000, 10, withELR...)
+	w := manyPartitions(b, 3, tier.Count(quickTopics, 10_000), 10, withELR...)
 	d := w.c.draft(w.end)
 	d.fence(1)
 	var decoder record.Decoder
@@ -173,6 +178,7 @@ func BenchmarkWithout(b *testing.B) {
 	for _, size := range []struct{ brokers, lost, topics, partitions int }{
 		{100, 1, 8000, 100}, {100, 50, 8000, 100}, {100, 50, 80_000, 10},
 	} {
+		size.topics = tier.Count(quickTopics, size.topics)
 		b.Run(fmt.Sprintf("brokers=%d/lost=%d/topics=%d/partitions=%d",
 			size.brokers, size.lost, size.topics, size.partitions), func(b *testing.B) {
 			image := manyPartitions(b, size.brokers, size.topics, size.partitions, withELR...).c.Image()

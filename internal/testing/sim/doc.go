@@ -5,8 +5,8 @@
 // # The world
 //
 // A world has a clock, a queue of events ordered by time, and one source of randomness. Everything that happens is an
-// event, and nothing runs in parallel. So the seed determines the whole run: ids, delays, faults and jitter. Each run
-// is made twice, and the two traces (hashes of all inputs and effects of all cores) must be equal.
+// event, and nothing runs in parallel. So the seed determines the whole run: ids, delays, faults and jitter. Without
+// -once, each run is made twice, and the two traces (hashes of all inputs and effects of all cores) must be equal.
 //
 //	world       clock, events, randomness; clients; the end of the faults, and the progress required after it
 //	scenario    the kind of cluster, and its faults

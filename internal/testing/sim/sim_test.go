@@ -24,6 +24,7 @@ var (
 	seedsFlag    = flag.Int("seeds", 3*len(scenarios), "run so many seeds, spread over all scenarios")
 	firstFlag    = flag.Int64("first", 0, "the first of the seeds")
 	durationFlag = flag.Duration("duration", 0, "run seeds until this time is over, instead of a number of them")
+	onceFlag     = flag.Bool("once", false, "do not repeat each run to check that its seed determines it")
 	logFlag      = flag.String("log", "", "write what happens with -seed to this file")
 )
 
@@ -92,16 +93,19 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// runSeed makes each run twice, and compares the two.
+// runSeed makes each run twice, and compares the two, unless -once is set.
 func runSeed(t *testing.T, s *scenario, seed uint64, log io.Writer) {
 	t.Helper()
 	r := run(s, seed, tamper{}, log)
-	again := run(s, seed, tamper{}, nil)
 	total.seeds.Add(1)
-	total.events.Add(int64(r.events + again.events))
-	if r.violation == "" && (r.trace != again.trace || r.events != again.events) {
-		r.violation = fmt.Sprintf("two runs differ: %d events with trace %x, %d with %x",
-			r.events, r.trace, again.events, again.trace)
+	total.events.Add(int64(r.events))
+	if r.violation == "" && !*onceFlag {
+		again := run(s, seed, tamper{}, nil)
+		total.events.Add(int64(again.events))
+		if r.trace != again.trace || r.events != again.events {
+			r.violation = fmt.Sprintf("two runs differ: %d events with trace %x, %d with %x",
+				r.events, r.trace, again.events, again.trace)
+		}
 	}
 	if r.violation != "" {
 		total.violations.Add(1)

@@ -11,6 +11,7 @@ import (
 
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/testing/tier"
 )
 
 // partitionRecord returns a PartitionRecord, the most frequent record of a cluster with many topics.
@@ -71,7 +72,7 @@ func writeSnapshot(tb testing.TB, n int) (path string, size int64) {
 
 // BenchmarkMillion dumps a snapshot of a million records.
 func BenchmarkMillion(b *testing.B) {
-	path, size := writeSnapshot(b, 1_000_000)
+	path, size := writeSnapshot(b, tier.Count(10_000, 1_000_000))
 	for name, o := range map[string]Options{"json": {JSON: true}, "text": {}} {
 		b.Run(name, func(b *testing.B) {
 			b.SetBytes(size)
