@@ -93,10 +93,11 @@ service: build ## Run the systemd unit in a container; needs root and systemd-ns
 	  --bind-ro="$$PWD/examples/kstorage.service:/run/systemd/system/kstorage.service" --boot quiet \
 	  systemd.firstboot=off systemd.mask=systemd-networkd-wait-online.service systemd.run=/kstorage/release/service.sh
 
+# make test-all checks that a seed determines its run, so a fixed number of seeds runs only once.
 sim: ## Simulate SEEDS (500) runs of clusters with faults, or as many as fit into DURATION.
 	$(GO) test -tags $(TAGS) -c -o bin/sim.test ./internal/testing/sim
 	cd internal/testing/sim && ../../../bin/sim.test -test.run '^TestSim$$' \
-	  $(if $(DURATION),-test.v -duration=$(DURATION),-seeds=$(SEEDS))
+	  $(if $(DURATION),-test.v -duration=$(DURATION),-seeds=$(SEEDS) -once)
 
 chaos: ## Run clusters of real controllers with ROUNDS (200) faults each; SEED=n repeats the faults of another run.
 	$(GO) test $(if $(RACE),-race) -tags $(TAGS) -count=1 -timeout 3h -v -run '^TestChaos$$' \
@@ -105,13 +106,17 @@ chaos: ## Run clusters of real controllers with ROUNDS (200) faults each; SEED=n
 gofmt:
 	@out=$$(gofmt -l $(SOURCES)) || exit 1; [ -z "$$out" ] || { echo "run gofmt -w on:"; echo "$$out"; exit 1; }
 
+# The linters trade memory for time. Tests must not, because some of them measure the heap.
+LESS_GC := GOGC=400 GOMEMLIMIT=4GiB
+
 lint: gofmt ## Run gofmt, vet and staticcheck on all code, and check its style and its licences.
 	$(GO) test -short -count=1 -tags $(TAGS),lint ./internal/testing/repo -skip '^TestReleasedNames$$'
-	$(GO) vet -tags $(TAGS),lint ./...
-	$(GO) vet -tags $(TAGS),interop,parts,bench ./interop/... ./bench/... ./internal/server/node
-	$(GO) tool staticcheck -tags $(TAGS),interop,parts,bench,lint ./...
+	$(LESS_GC) $(GO) vet -tags $(TAGS),lint ./...
+	$(LESS_GC) $(GO) vet -tags $(TAGS),interop,parts,bench ./interop/... ./bench/... ./internal/server/node
+	$(LESS_GC) $(GO) tool staticcheck -tags $(TAGS),interop,parts,bench,lint ./...
 	$(GO) -C release test -count=1 ./licences ./api
-	cd bench/rivals && $(GO) vet -tags bench ./... && "$$($(GO) -C ../.. tool -n staticcheck)" -tags bench ./...
+	cd bench/rivals && export $(LESS_GC) && $(GO) vet -tags bench ./... && \
+	  "$$($(GO) -C ../.. tool -n staticcheck)" -tags bench ./...
 
 vuln: ## Look for known vulnerabilities in the code, its modules and Go itself; needs access to vuln.go.dev.
 	for module in . release bench/rivals; do \

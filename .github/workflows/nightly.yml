@@ -40,6 +40,10 @@ jobs:
               go test -race -p 3 -parallel 4 -tags urfave_cli_no_docs \
                 -run "TestTwo|TestOtherRun|TestChaos/3|TestBackup|TestBlocked|$scripts" \
                 ./format ./internal/testing/chaos ./cmd/...
+          - name: benchmarks at full size
+            run: go test -tags urfave_cli_no_docs -run '^$' -bench . -benchtime 1x ./...
+          - name: vet for macOS
+            run: GOOS=darwin go vet -tags urfave_cli_no_docs ./...
           - name: arm64
             run: |
               sudo apt-get update && sudo apt-get install -y qemu-user-static
