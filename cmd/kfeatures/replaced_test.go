@@ -124,3 +124,22 @@ func TestFollowerIsNotBlamedForTheLeadersAddress(t *testing.T) {
 		q.requireStatus(ipAddresses, true, "names the leader, but this command cannot use the leader's address: node ")
 	})
 }
+
+// A service for each voter forwards the entries' port to a second listener.
+func TestSecondListenerOnTheSamePortReplacesNothing(t *testing.T) {
+	services := []string{"admin1:9093", "admin2:9093", "admin3:9093"}
+	withShippedVoters(t, ipAddresses, ipAddresses, func(t *testing.T, q *realQuorum) {
+		forwarded := map[string]string{}
+		for i, v := range q.voters {
+			v.configure("listeners=CONTROLLER://:9093,ADMIN://:9094", "controller.listener.names=CONTROLLER,ADMIN",
+				"advertised.listeners=CONTROLLER://"+v.address+",ADMIN://"+services[i])
+			forwarded[services[i]] = v.machine + ":9094"
+		}
+		q.voters[0].resolved = forwarded // the other machines do not reach the services
+		q.format(features.Baseline)
+		q.startAll()
+		q.voters[0].kfeatures(services, "upgrade --release-version 4.4").require(t, 0, stepWarning+"\n")
+		q.requireKRaftVersion(ipAddresses, 1)
+		q.requireStatus(ipAddresses, true, "")
+	})
+}

@@ -24,7 +24,7 @@ func (r Replacement) IsLoopback() bool { return namesNoMachine(r.Advertised) }
 // container works until the container is created again. It covers only lists that span machines, and skips a loopback
 // or wildcard entry, which the other nodes cannot have used.
 func Replacements(listed map[int32]string, advertised func(id int32) string) (replaced []Replacement) {
-	if !spansMachines(slices.DeleteFunc(addressesOf(listed), IsWildcard)) {
+	if !OnSeveralMachines(listed) {
 		return nil
 	}
 	for _, id := range slices.Sorted(maps.Keys(listed)) {
@@ -36,6 +36,11 @@ func Replacements(listed map[int32]string, advertised func(id int32) string) (re
 		}
 	}
 	return replaced
+}
+
+// OnSeveralMachines reports whether the addresses of voters show that they do not all run on one machine.
+func OnSeveralMachines(voters map[int32]string) bool {
+	return spansMachines(slices.DeleteFunc(addressesOf(voters), IsWildcard))
 }
 
 func namesNoMachine(address string) bool {

@@ -36,13 +36,16 @@ func (o *ownCluster) explain(other foreignClusterError) *problem.Problem {
 // Otherwise it returns them unchanged.
 func (o *ownCluster) explainIfAbsent(failures error) error {
 	var foreign []foreignClusterError
+	var others []error
 	withoutID := 0 // a controller that has had no leader since its start refuses to show its cluster id
 	for _, err := range problem.All(failures) {
 		other, isForeign := errors.AsType[foreignClusterError](err)
-		switch {
-		case isForeign && other.address != o.fallback: // the shipped list often leads to another cluster
+		if !isForeign {
+			others = append(others, err)
+		} else if other.address != o.fallback { // the shipped list often leads to another cluster
 			foreign = append(foreign, other)
-		case errors.As(err, new(*remote.Refusal)):
+		}
+		if errors.As(err, new(*remote.Refusal)) {
 			withoutID++
 		}
 	}
@@ -51,7 +54,12 @@ func (o *ownCluster) explainIfAbsent(failures error) error {
 	}
 	fix := "check whether the node was formatted with another cluster id, whether that directory is a leftover of an " +
 		"earlier cluster, or whether " + o.setting + " lists the wrong controllers"
-	return o.newProblem(foreign, fix, onlyForeignError{failures})
+	p := o.newProblem(foreign, fix, onlyForeignError{failures})
+	if len(others) > len(foreign) { // the node's cluster may be down, and one outdated address must not hide that
+		p.Where += "; most addresses show no cluster id: " + reasons(errors.Join(others...))
+		p.Fix = "if the node's controllers are down, start them first\n" + p.Fix
+	}
+	return p
 }
 
 func (o *ownCluster) newProblem(foreign []foreignClusterError, fix string, cause error) *problem.Problem {

@@ -237,3 +237,14 @@ func TestCensusAsksShippedListOfOwnCluster(t *testing.T) {
 		})
 	}
 }
+
+func TestOutdatedAddressDoesNotHideOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := network{"c3:1": (&loneController{clusterID: "other"}).serve(t)}
+		file := shipped.Controller.With("controller.quorum.bootstrap.servers=c1:1,c2:1,c3:1")
+		_, err := HealthQuestion{}.Ask(t.Context(), clientOfFile(t, nodes, file, metaOf(1, "own")))
+		if !strings.Contains(fmt.Sprint(err), "c1:1: connection refused; c2:1: connection refused") {
+			t.Error(err)
+		}
+	})
+}

@@ -52,7 +52,11 @@ func (c *Cluster) askAdvertised(
 	}
 	advertised = c.listedAdvertised(leader, q)
 	listener, entries := q.Entries()
-	if listed, _ := advertised.Get(); len(listed) == len(entries) {
+	listed, _ := advertised.Get()
+	// A tunnel on the entries' port may lead to another listener, whose addresses would pass for replacements.
+	isFirstListener := maps.EqualFunc(listed, entries, addressing.Equivalent) ||
+		slices.Contains(slices.Collect(maps.Values(entries)), leader.askedAt())
+	if len(listed) == len(entries) && isFirstListener {
 		return advertised, nil
 	}
 	_, err = c.readMetadata(ctx, q)

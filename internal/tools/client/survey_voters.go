@@ -62,7 +62,6 @@ func (s *surveyor) voterAddresses(asked Node) (probes []health.Probe, ownListene
 	if len(w.Last.Voters) < 2 {
 		return nil, noListener
 	}
-	ownListener = noListener
 	down := w.Silent(w.Last.Voters)
 	for _, voter := range w.Last.Voters {
 		if slices.Contains(down, voter.NodeID) {
@@ -70,12 +69,13 @@ func (s *surveyor) voterAddresses(asked Node) (probes []health.Probe, ownListene
 		}
 		for _, e := range voter.Endpoints {
 			probes = append(probes, health.Probe{NodeID: voter.NodeID, Listener: e.Listener, Address: e.Address()})
-			if s.cluster.options.Controllers && voter.NodeID == asked.ID && samePort(e.Address(), asked.Address) {
-				ownListener = e.Listener
-			}
 		}
 	}
-	if len(probes) > 0 || !s.cluster.options.Controllers {
+	if !s.cluster.options.Controllers {
+		return probes, noListener
+	}
+	if len(probes) > 0 {
+		ownListener = listenerOf(asked, probes)
 		return append(probes, s.unstoredAddresses(asked, probes, ownListener)...), ownListener
 	}
 	// Before Kafka 3.9, DescribeQuorum has no addresses. The registrations have those of the listener in use.
@@ -87,6 +87,19 @@ func (s *surveyor) voterAddresses(asked Node) (probes []health.Probe, ownListene
 	return probes, registeredListener
 }
 
+// listenerOf returns the listener on which a voter was asked, which its responses do not name. Two listeners may be
+// advertised with one port, so the whole address comes first.
+func listenerOf(asked Node, probes []health.Probe) string {
+	for _, matches := range []func(a, b string) bool{addressing.Equivalent, samePort} {
+		for _, p := range probes {
+			if p.NodeID == asked.ID && matches(p.Address, asked.Address) {
+				return p.Listener
+			}
+		}
+	}
+	return noListener
+}
+
 // unstoredAddresses returns a probe for each dynamic voter that has registered another address on a listener than the
 // voter set has. A kstorage leader does not store an address that it cannot reach. But once that voter leads, the
 // brokers fetch at that address.
@@ -96,7 +109,8 @@ func (s *surveyor) unstoredAddresses(asked Node, stored []health.Probe, listener
 	}
 	for _, m := range asked.members() {
 		i := slices.IndexFunc(stored, func(p health.Probe) bool { return p.NodeID == m.ID && p.Listener == listener })
-		if i >= 0 && !addressing.Equivalent(stored[i].Address, m.Address) {
+		hasAddress := func(p health.Probe) bool { return p.NodeID == m.ID && addressing.Equivalent(p.Address, m.Address) }
+		if i >= 0 && !slices.ContainsFunc(stored, hasAddress) {
 			probes = append(probes,
 				health.Probe{NodeID: m.ID, Listener: listener, Address: m.Address, Replaces: stored[i].Address})
 		}

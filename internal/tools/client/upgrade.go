@@ -104,7 +104,7 @@ func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome)
 		if err != nil {
 			return Outcome{Err: err}
 		}
-		if why := current.Obstacle(); why != "" {
+		if why := v.JudgeStep(current); why != "" {
 			return r.sendWithout(ctx, f, i, why)
 		}
 		if warning := current.Warning(r.Levels[i]); warning != v.Step.Warning(r.Levels[i]) {

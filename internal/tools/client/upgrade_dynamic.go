@@ -2,7 +2,7 @@ package client
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -71,13 +71,19 @@ func (c *Cluster) whyUnreached(ctx context.Context, r addressing.Replacement) st
 		return ""
 	}
 	// A failure refuses the step, so a name gets the time to resolve although the first DNS server is silent.
-	err := c.connectWithin(ctx, r.Advertised, c.options.Settings.ConnectTimeout)
+	limit := c.options.Settings.ConnectTimeout
+	isHurried := c.Remaining()/4 < limit
+	err := c.connectWithin(ctx, r.Advertised, limit)
 	gap := nss.Find(err)
 	mayResolveForJava := gap != nil && len(gap.Modules) > 0
 	if err == nil || mayResolveForJava {
 		return ""
 	}
-	return fmt.Sprintf("this machine cannot connect: %s", remote.ClassifyDial(err).Reason)
+	why := "this machine cannot connect: " + remote.ClassifyDial(err).Reason
+	if isHurried && errors.Is(err, context.DeadlineExceeded) {
+		why += "; " + fixWaitLonger
+	}
+	return why
 }
 
 // connectWithin opens a connection, and closes it. It leaves most of the timeout to the upgrade.

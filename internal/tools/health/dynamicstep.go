@@ -59,6 +59,18 @@ func (s DynamicStep) Obstacle() string {
 	return s.describe(replaced)
 }
 
+// JudgeStep is s.Obstacle, and also leaves the step out of a release while the controllers do not register. No command
+// can show their addresses then, so a warning would not help. The other levels of the release end that state.
+func (v *View) JudgeStep(s DynamicStep) string {
+	present := v.metadataVersion()
+	hidesAddresses := present != 0 && !present.SupportsControllerRegistration() // Confluent Server has no such level
+	if s.Request == ByName || !hidesAddresses || !addressing.OnSeveralMachines(s.Entries) {
+		return s.Obstacle()
+	}
+	return fmt.Sprintf("at metadata.version %v, the voters do not show the addresses that a dynamic quorum would "+
+		"store; repeat the upgrade once that level has risen", present)
+}
+
 // failure returns why an advertised address is known to fail, or "".
 func (s DynamicStep) failure(r addressing.Replacement) string {
 	if r.IsLoopback() {
@@ -94,8 +106,8 @@ func (s DynamicStep) Warning(l features.Level) string {
 	reach := oneWay + ". The nodes then reach the voters at their advertised addresses"
 	advertised, known := s.Advertised.Get()
 	if !known {
-		return fmt.Sprintf("%s, which this command cannot see. Each voter needs its own; to check that, run: %v",
-			reach, s.statusCommand())
+		return fmt.Sprintf("%s, which this command cannot see. Each voter needs its own, at which all nodes reach it, "+
+			"such as its entry; to check that, run: %v", reach, s.statusCommand())
 	}
 	var changes []string
 	for _, id := range slices.Sorted(maps.Keys(advertised)) {

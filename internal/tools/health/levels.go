@@ -175,7 +175,7 @@ func (v *View) StaysStatic(l features.Level) string {
 		return fmt.Sprintf("node %d leads with Kafka %s, which cannot make a static quorum dynamic; %s",
 			v.leader().ID, v.leader().release(), LeaderNeeded)
 	}
-	return v.Step.Obstacle()
+	return v.JudgeStep(v.Step)
 }
 
 // CanMakeDynamic reports whether a node is known to run a release that makes a static quorum dynamic.
