@@ -75,6 +75,11 @@ func (o *brokerOutage) boot(layout string, records int) {
 	for _, b := range o.cluster.brokers {
 		byKstorage.format(o.t, b.write(o.t, o.quorum))
 	}
+	o.startAndFill(layout, records)
+}
+
+// startAndFill is boot for brokers that are formatted.
+func (o *brokerOutage) startAndFill(layout string, records int) {
 	o.start(2, 3, 4)
 	o.cluster.create(o.t, "orders", "--replica-assignment "+layout)
 	o.waitAllInSync()

@@ -111,6 +111,8 @@ func (o *operator) followStep(survivor *machine, text, command string) {
 			broker.start()
 			o.attend(broker)
 		}
+	case strings.HasPrefix(text, "Start the other brokers"):
+		o.startSurvivors(except(o.brokers(), o.victims()))
 	case strings.HasPrefix(text, "Give node"), strings.HasPrefix(text, "Stop node"):
 		m.stop(o.stopLimit(true))
 		m.powerOn()

@@ -35,7 +35,8 @@ func init() { // some steps refer to the table
 		onSubject(`^Start node \d+, and`, (*world).startRecovered),
 		{regexp.MustCompile(`^Wait until it leads`), (*world).awaitRecovered},
 		onSubject(`^Restart broker`, nothing), // a broker of the model forgets no replica
-		{regexp.MustCompile(`^Start the other brokers`), (*world).startSurvivors},
+		{regexp.MustCompile(`^Wait until the running brokers`), (*world).awaitBrokers},
+		onSubject(`^Start the other brokers`, (*world).startSurvivors),
 		{regexp.MustCompile(`kstorage elect `), (*world).electSurvivors},
 		onSubject(`--partitions --wait`, nothing), // each case ends with the boot of all nodes, and with this check
 		onSubject(`^Leave node|on its old disk|format --auto`, (*world).bootController),
@@ -134,17 +135,20 @@ func (w *world) awaitRecovered(_ *node, step recovery.Step) {
 	}
 }
 
-// startSurvivors starts the brokers that have their disks, and runs the command that waits for them.
-func (w *world) startSurvivors(_ *node, step recovery.Step) {
+// startSurvivors starts the brokers that have their disks.
+func (w *world) startSurvivors(*node) {
 	survivors := w.nodesWhere(func(n *node) bool { return !n.controller && !n.extra && w.hasRecords(n) })
 	w.repairEach(survivors)
-	refusals := w.bootNodes(slices.DeleteFunc(survivors, func(n *node) bool { return n.power != stopped })...)
+	w.bootNodes(slices.DeleteFunc(survivors, func(n *node) bool { return n.power != stopped })...)
+}
+
+func (w *world) awaitBrokers(_ *node, step recovery.Step) {
 	if step.Command == "" {
 		return
 	}
 	c := commandLine(strings.Fields(step.Command))
 	wait := client.HealthQuestion{Requirements: health.Requirements{Brokers: c.number("--brokers")}, Wait: true}
-	if verdict, _ := w.askAt(w.bootstrapOf(c), time.Minute, wait); !verdict.Good && refusals == nil {
+	if verdict, _ := w.askAt(w.bootstrapOf(c), time.Minute, wait); !verdict.Good {
 		w.count("recover: the wait for the brokers times out")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/controller"
 	"kstorage/internal/kraft/metadata"
@@ -124,53 +125,58 @@ func offlineAfterStart(image *metadata.Image, o Options) (names []string) {
 	return names
 }
 
-// electionSteps gives the partitions with a surviving replica a leader. These steps come before any empty broker
-// starts, because that broker could become the leader, and the other replicas would truncate their logs.
+// electionSteps gives the partitions with a surviving replica a leader. These steps come before a silent or an empty
+// broker starts, because it could become the leader with a short log, and the other replicas would truncate theirs.
 // lacksVoters is set if the quorum cannot be healthy yet, so that a wait of status would fail.
-func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []string, lacksVoters bool) (steps []Step) {
+func (r roster) electionSteps(o Options, image *metadata.Image, offline []string, lacksVoters bool) (steps []Step) {
 	hasNoReplicas := func(id int32) bool { return !image.Broker(id).StoresTopics() }
 	lost := slices.DeleteFunc(registered(o.declaredLost(), image), hasNoReplicas)
-	if len(lost) == 0 && len(offline) == 0 {
+	warning := o.crashWarning(image)
+	startsInOrder := len(r.silent) > 0 && (warning != "" || r.needsFirstBroker)
+	if len(lost) == 0 && len(offline) == 0 && !startsInOrder {
 		return nil
 	}
-	lostDisks := o.lostDisks(image)
-	var declared election.Lost
-	declared.AddBrokers(lostDisks...)
-	var started []int32
-	if o.IsBroker { // an earlier step starts this broker, even if it is fenced or empty
-		started = []int32{o.self()}
-	}
-	switch count := s.survivingBrokers(o); {
-	case count == 0:
-	case lacksVoters:
-		steps = append(steps, Step{
-			NodeID: o.self(),
-			Text: "Start the other brokers that have their disks. Repeat the next command while it waits for them." +
-				o.crashWarning(image),
-		})
-	default:
-		// The wait asks the brokers, as the elections do. A controller may still have their old registrations.
-		brokers := election.Connection(image, o.BrokerListener, declared, started)
-		steps = append(steps, Step{
-			NodeID: o.self(),
-			Text: "Start the other brokers that have their disks, and wait until they are in service." +
-				o.crashWarning(image),
-			Command: waitCommand(brokers, "--brokers", fmt.Sprint(count)),
-		})
+	asked := r.cluster
+	if len(r.running) > 0 {
+		asked = r.brokers
+		steps = append(steps, r.awaitRunningStep(o, lacksVoters))
 	}
 
-	text := "Before any empty broker starts, give each partition with a surviving replica a leader: " +
+	text := "Before you start another broker, give each partition with a surviving replica a leader: " +
 		"follow the steps that this command prints."
+	lostDisks := o.lostDisks(image)
 	mayHaveData := slices.DeleteFunc(lost, func(id int32) bool { return slices.Contains(lostDisks, id) })
 	if len(mayHaveData) > 0 {
-		text += fmt.Sprintf(" If it waits for %s, first bring back each of them that still has its partitions, "+
-			"with its steps below.", problem.Named("broker", mayHaveData))
+		text += fmt.Sprintf(" If it waits for %s, ", problem.Named("broker", mayHaveData)) + problem.ForCount(mayHaveData,
+			"and that broker still has its partitions, bring it back with its steps below. Then repeat the command.",
+			"bring back those that still have their partitions, with their steps below. "+
+				"Bring back one broker at a time, in the order that the command gives, and repeat the command after each.")
 	}
-	return append(steps, Step{
-		NodeID:  o.self(),
-		Text:    text,
-		Command: election.PlanCommand(image, o.BrokerListener, declared, started),
-	})
+	steps = append(steps, Step{NodeID: o.self(), Text: text, Command: election.Command(asked, r.lostDisks).String()})
+	if len(r.silent) > 0 {
+		steps = append(steps, Step{NodeID: o.self(), Text: "Start the other brokers that have their disks." + warning})
+	}
+	return steps
+}
+
+// awaitRunningStep asks the brokers, as the elections do. A controller may still have their old registrations.
+func (r roster) awaitRunningStep(o Options, lacksVoters bool) Step {
+	const text = "Wait until the running brokers are in service."
+	if lacksVoters {
+		return Step{NodeID: o.self(), Text: text + " Repeat the next command while it waits for them."}
+	}
+	return Step{NodeID: o.self(), Text: text, Command: waitCommand(r.brokers, "--brokers", fmt.Sprint(len(r.running)))}
+}
+
+// firstBrokerStep starts the broker that the later commands ask. Its wait also shows that the recovered node leads.
+func (s *Survey) firstBrokerStep(o Options, image *metadata.Image, r roster) Step {
+	text := "Unless a broker runs, start only one broker that has its disks, at an address in this command. " +
+		"Below metadata.version 3.7-IV0, only brokers serve status and elect."
+	if len(r.silent) == 0 && len(r.running) == 0 {
+		text += " If none has its metadata log, choose one that still has its partitions if you can, " +
+			"and first format it: " + s.formatCommand(shell.FileOfAnyNode()) + " (with that broker's file)."
+	}
+	return Step{NodeID: o.self(), Text: text + o.crashWarning(image), Command: waitCommand(r.brokers, "--brokers", "1")}
 }
 
 // crashWarning returns more sentences for a step after which brokers register, or "". That includes the start of the
@@ -186,35 +192,19 @@ func (o Options) crashWarning(image *metadata.Image) string {
 	return ""
 }
 
-// survivingBrokers counts the Kafka brokers that will be in service before any lost one is replaced. It leaves out a
-// fenced broker that has not called, which may have been down for long, but counts one if only such brokers are left.
-func (s *Survey) survivingBrokers(o Options) (count int) {
-	fewest := 0
-	for _, b := range s.furthest().Image.Brokers() {
-		hasCalled := slices.ContainsFunc(o.Heard.Fetchers, func(f Fetcher) bool { return f.NodeID == b.ID })
-		survives := (!b.Fenced || hasCalled) && !o.declaresLost(b.ID)
-		if b.ID == o.self() {
-			survives = o.IsBroker
-		}
-		if survives && b.StoresTopics() {
-			count++
-		}
-		if !o.declaresLost(b.ID) && b.ID != o.self() && b.StoresTopics() {
-			fewest = 1
-		}
-	}
-	return max(count, fewest)
-}
-
 // checkPartitionsStep is the last step of a recovery.
-func checkPartitionsStep(o Options, image *metadata.Image, voters []peer) Step {
+func (s *Survey) checkPartitionsStep(o Options, image *metadata.Image, voters []peer, cluster shell.Target) Step {
 	text := "Wait until all partitions are in sync. Large ones may need a longer --timeout."
 	isVoter := func(id int32) bool {
 		return id == o.self() || slices.ContainsFunc(voters, func(p peer) bool { return p.nodeID == id })
 	}
 	if brokers := slices.DeleteFunc(registered(o.declaredLost(), image), isVoter); len(brokers) > 0 {
-		text = fmt.Sprintf("Format the new disks of %s with --auto, and start these nodes. ",
-			problem.Named("broker", brokers)) + text
+		options := "--auto"
+		if !s.controllersServeTools() {
+			options = "--auto and --cluster-id"
+		}
+		text = fmt.Sprintf("Format the new disks of %s with %s, and start these nodes. ",
+			problem.Named("broker", brokers), options) + text
 	}
-	return Step{NodeID: o.self(), Text: text, Command: waitCommand(o.Arguments, "--partitions")}
+	return Step{NodeID: o.self(), Text: text, Command: waitCommand(cluster, "--partitions")}
 }

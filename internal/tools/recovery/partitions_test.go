@@ -22,6 +22,7 @@ func TestLostDisksAreNotPreferred(t *testing.T) {
 	o := optionsOf(1)
 	o.Lost = []int32{4}
 	o.LostDisks = []int32{5}
+	o.Heard = callsOf(6)
 	p := mustPlan(t, d, o, source, bootstrapped(t).broker(6).store(d, 6))
 	partition, _ := p.image.Partition(topicID(7), 0)
 	if partition.ISR != metadata.BrokersOf(4) || !slices.Equal(p.Offline, []string{"t7-0"}) {
@@ -72,6 +73,7 @@ func TestLostKstorageBrokerNeedsNoElection(t *testing.T) {
 	b.Features = []record.FeatureRange{{Name: features.ClusterIDName, MaxSupportedVersion: 1}}
 	o := optionsOf(1)
 	o.Lost = []int32{6}
+	o.Heard = callsOf(4, 5)
 	p := mustPlan(t, d, o, bootstrapped(t).records(b).store(d, 1),
 		bootstrapped(t).store(d, 4), bootstrapped(t).store(d, 5))
 	if slices.ContainsFunc(p.Steps, func(s Step) bool { return strings.HasPrefix(s.Command, "kstorage elect") }) {

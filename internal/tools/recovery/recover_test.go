@@ -553,7 +553,7 @@ func TestStaticQuorumElectsBeforeItsRestart(t *testing.T) {
 	o.StaticVoters = configured(1)
 	o.LostDisks = []int32{3}
 	steps := fmt.Sprint(mustPlan(t, d, o, h.store(d, 1), h.store(d, 2)).Steps)
-	order := `Wait until it leads.*Start node 2.*Before any empty broker.*voters back.*Give node 3`
+	order := `Wait until it leads.*Start node 2.*Before you start another broker.*voters back.*Give node 3`
 	if !regexp.MustCompile(order).MatchString(steps) {
 		t.Error(steps)
 	}
@@ -568,7 +568,7 @@ func TestStaticQuorumDoesNotWaitForAnEmptyVoter(t *testing.T) {
 	o.Lost = nil
 	o.LostDisks = []int32{5}
 	steps := fmt.Sprint(mustPlan(t, d, o, h.store(d, 1), h.store(d, 2), h.store(d, 3), h.store(d, 4)).Steps)
-	between := regexp.MustCompile(`voters back.*Start the other brokers.*kstorage elect.*Give node 5`).FindString(steps)
+	between := regexp.MustCompile(`voters back.*the running brokers.*kstorage elect.*Give node 5`).FindString(steps)
 	if between == "" || strings.Contains(between, "--wait") {
 		t.Error(steps)
 	}

@@ -60,12 +60,12 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 	if hasRun {
 		return steps
 	}
-	steps = append(steps, Step{
-		NodeID:  o.self(),
-		Text:    "Wait until it leads.",
-		Command: waitCommand(o.Arguments),
-	})
 
+	withDisk, empty := s.splitByDisk(voters, o)
+	r := s.roster(o, image, withDisk)
+	if !r.needsFirstBroker {
+		steps = append(steps, Step{NodeID: o.self(), Text: "Wait until it leads.", Command: waitCommand(r.cluster)})
+	}
 	if behind := s.brokersBehind(o); len(behind) > 0 {
 		steps = append(steps, Step{
 			NodeID: behind[0],
@@ -74,24 +74,19 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 				" missed changes, and may keep leading partitions that have moved away.",
 		})
 	}
-	// A voter that has its disk may have replicas too, so it returns before the elections.
-	var withDisk, empty []peer
-	for _, p := range voters {
-		if s.hasDisk(p, o) {
-			withDisk = append(withDisk, p)
-		} else {
-			empty = append(empty, p)
-		}
+	if r.needsFirstBroker {
+		steps = append(steps, s.firstBrokerStep(o, image, r))
 	}
+	// A voter that has its disk may have replicas too, so it returns before the elections.
 	order := slices.Concat(withDisk, empty)
 	for _, p := range withDisk {
-		steps = append(steps, s.voterSteps(p, order, o)...)
+		steps = append(steps, s.voterSteps(p, order, o, r.cluster)...)
 	}
 	hasFullList := !s.furthest().Dynamic && len(withDisk) > votersBeforeRestart(order)
 	lacksVoters := hasFullList && len(empty) > 0
-	steps = append(steps, s.electionSteps(o, image, offline, lacksVoters)...)
+	steps = append(steps, r.electionSteps(o, image, offline, lacksVoters)...)
 	for _, p := range empty {
-		steps = append(steps, s.voterSteps(p, order, o)...)
+		steps = append(steps, s.voterSteps(p, order, o, r.cluster)...)
 	}
 	if s.isRecovered(o) && !s.furthest().Dynamic && o.earlier.IsUnknown() {
 		steps = append(steps, Step{
@@ -107,27 +102,38 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 		steps = append(steps, Step{
 			NodeID:  o.self(),
 			Text:    "Wait for all voters.",
-			Command: waitCommand(o.Arguments, "--voters", fmt.Sprint(len(voters)+1)),
+			Command: waitCommand(r.cluster, "--voters", fmt.Sprint(len(voters)+1)),
 		})
 	}
-	return append(steps, checkPartitionsStep(o, image, voters))
+	return append(steps, s.checkPartitionsStep(o, image, voters, r.cluster))
+}
+
+func (s *Survey) splitByDisk(voters []peer, o Options) (withDisk, empty []peer) {
+	for _, p := range voters {
+		if s.hasDisk(p, o) {
+			withDisk = append(withDisk, p)
+		} else {
+			empty = append(empty, p)
+		}
+	}
+	return withDisk, empty
 }
 
 // voterSteps returns the steps that bring back one of the other voters, which return in the given order.
-func (s *Survey) voterSteps(p peer, order []peer, o Options) []Step {
+func (s *Survey) voterSteps(p peer, order []peer, o Options, cluster shell.Target) []Step {
 	if s.furthest().Dynamic {
-		return s.dynamicSteps(p, o)
+		return s.dynamicSteps(p, o, cluster)
 	}
 	// Until its restart, the recovered controller commits alone, and the brokers may have records that the other voters
 	// lack. So it restarts when it has a majority, and before the voter with which the others would have one without it.
 	// It restarts no earlier, because from then on a wait for a healthy quorum needs all voters.
-	steps := s.staticSteps(p, o)
+	steps := s.staticSteps(p, o, cluster)
 	forMajority := votersBeforeRestart(order)
 	later := order[forMajority:]
 	if len(later) == 0 || p.nodeID != later[0].nodeID {
 		return steps
 	}
-	restart := []Step{holdBackStep(later, o), restoreListStep(order, o), catchUpStep(order[forMajority-1], o)}
+	restart := []Step{holdBackStep(later, o), restoreListStep(order, o), catchUpStep(order[forMajority-1], o, cluster)}
 	return append(restart, steps...)
 }
 
@@ -230,6 +236,10 @@ func (p peer) formatText() string {
 
 const formatAndStart = "Run this command there as the user of its service, and then start the node."
 
+func (p peer) stopWaitingText() string {
+	return "Stop " + p.name() + " if --auto still waits there. " + formatAndStart
+}
+
 func (p peer) oldDiskText() string { return "Start " + p.name() + " on its old disk." }
 
 // argumentsOf returns the options that give a command the configuration of another node. Nodes usually have their files
@@ -255,16 +265,23 @@ func (s *Survey) hasDisk(p peer, o Options) bool {
 }
 
 // dynamicSteps brings back one voter of a dynamic quorum.
-func (s *Survey) dynamicSteps(p peer, o Options) []Step {
+func (s *Survey) dynamicSteps(p peer, o Options, cluster shell.Target) []Step {
+	format := autoCommand(o.argumentsOf(p))
+	if !s.controllersServeTools() {
+		format = format.With(s.clusterIDOption()...)
+	}
 	start := Step{NodeID: p.nodeID}
 	switch {
-	case p.waitsEmpty(o.Attempts):
+	case p.waitsEmpty(o.Attempts) && s.controllersServeTools():
 		start.Text = "Leave " + p.name() + " running. Its disk is empty, and it joins the cluster by itself."
+	case p.waitsEmpty(o.Attempts):
+		start.Text = p.stopWaitingText()
+		start.Command = format.String()
 	case s.hasDisk(p, o):
 		start.Text = p.oldDiskText()
 	default:
 		start.Text = p.formatText()
-		start.Command = autoCommand(o.argumentsOf(p)).String()
+		start.Command = format.String()
 	}
 	if o.AutoJoin {
 		start.Text += " Auto-join makes it a voter, except on Kafka before 4.2."
@@ -272,7 +289,10 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 	}
 
 	command := shell.Kstorage("quorum", "--bootstrap-controller", o.address(), "add-controller").With(o.argumentsOf(p)...)
-	if o.Secured {
+	switch {
+	case !s.controllersServeTools():
+		command = shell.Kstorage("quorum", cluster...).With("add-controller").With(o.argumentsOf(p)...)
+	case o.Secured:
 		command = o.argumentsOf(p).AddController()
 	}
 	add := Step{
@@ -285,14 +305,12 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 
 // staticSteps brings back one voter of a static quorum. The last step waits for that voter, because two voters that
 // start empty together could elect a leader without any topics.
-func (s *Survey) staticSteps(p peer, o Options) []Step {
-	from := s.furthest()
-	withID := o.argumentsOf(p).Kstorage("format").WithOption("--cluster-id", javatext.UndoLatin1(from.ClusterID))
-	formatCommand := withID.With(releaseOption(from.Image.MetadataVersion())...).With("--ignore-formatted").String()
+func (s *Survey) staticSteps(p peer, o Options, cluster shell.Target) []Step {
+	formatCommand := s.formatCommand(o.argumentsOf(p))
 	start := Step{NodeID: p.nodeID}
 	switch {
 	case p.waitsEmpty(o.Attempts):
-		start.Text = "Stop " + p.name() + " if --auto still waits there. " + formatAndStart
+		start.Text = p.stopWaitingText()
 		start.Command = formatCommand
 	case s.hasDisk(p, o):
 		start.Text = p.oldDiskText()
@@ -314,15 +332,25 @@ func (s *Survey) staticSteps(p peer, o Options) []Step {
 			Command: acceptLossCommand(o.argumentsOf(p)),
 		})
 	}
-	return append(steps, catchUpStep(p, o))
+	return append(steps, catchUpStep(p, o, cluster))
 }
 
-func catchUpStep(p peer, o Options) Step {
+// formatCommand returns the command that formats the empty directories of a node, and asks no leader.
+func (s *Survey) formatCommand(node shell.Target) string {
+	release := releaseOption(s.furthest().Image.MetadataVersion())
+	return node.Kstorage("format", s.clusterIDOption()...).With(release...).With("--ignore-formatted").String()
+}
+
+func (s *Survey) clusterIDOption() []string {
+	return shell.Option("--cluster-id", javatext.UndoLatin1(s.furthest().ClusterID))
+}
+
+func catchUpStep(p peer, o Options, cluster shell.Target) Step {
 	return Step{
 		NodeID: o.self(),
 		Text: fmt.Sprintf("Go on only when node %d is up with a lag of 0, and repeat this command until then. ", p.nodeID) +
 			"Otherwise voters that lack records could elect a leader.",
-		Command: o.Arguments.Kstorage("status").String(),
+		Command: cluster.Kstorage("status").String(),
 	}
 }
 

@@ -21,10 +21,17 @@ type summary struct {
 	Behind   []int32           `json:"behind"`   // the brokers that must restart
 	WithDisk []int32           `json:"withDisk"` // the voters that have their logs
 	Lost     []int32           `json:"lost"`     // only for a warning: the operator may have found a disk since
+
+	// Running has the brokers that have called. It is nil in the file of an older release.
+	Running []int32 `json:"running"`
 }
 
 func (s *Survey) summarize(o Options) summary {
-	m := summary{Behind: s.brokersBehind(o), Lost: registered(o.declaredLost(), s.furthest().Image)}
+	m := summary{
+		Behind:  s.brokersBehind(o),
+		Lost:    registered(o.declaredLost(), s.furthest().Image),
+		Running: s.callingBrokers(o),
+	}
 	for _, p := range s.formerVoters(o) {
 		m.Voters = append(m.Voters, storedlog.Voter{NodeID: p.nodeID, Addresses: p.addresses})
 		if s.hasDisk(p, o) {

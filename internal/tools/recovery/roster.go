@@ -1,0 +1,71 @@
+package recovery
+
+import (
+	"slices"
+
+	"kstorage/internal/base/shell"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/tools/election"
+)
+
+// roster sorts the Kafka brokers for the steps after a recovery, and says which nodes the printed commands ask.
+type roster struct {
+	running []int32 // they have called, or a step before the elections starts their nodes
+	silent  []int32 // the others that are not declared lost; they may run, or be stopped after a crash
+
+	lostDisks election.Lost
+	brokers   shell.Target // the running ones come first
+	cluster   shell.Target // the recovered controller, or the brokers at a level at which it serves no tools
+
+	// needsFirstBroker is set if only brokers serve the tools, and none is known to run once the recovered node does.
+	needsFirstBroker bool
+}
+
+// roster takes the recovered metadata, and the voters that return before the elections.
+func (s *Survey) roster(o Options, image *metadata.Image, withDisk []peer) roster {
+	r := roster{cluster: o.Arguments}
+	callers := s.callingBrokers(o)
+	runsFromStart := func(id int32) bool { return slices.Contains(callers, id) || (id == o.self() && o.IsBroker) }
+	for _, b := range image.Brokers() {
+		returnsAsVoter := slices.ContainsFunc(withDisk, func(p peer) bool { return p.nodeID == b.ID })
+		mayHaveDroppedRole := (returnsAsVoter || b.ID == o.self()) && b.Fenced && image.Replicas(b.ID) == 0
+		switch {
+		case !b.StoresTopics():
+		case runsFromStart(b.ID):
+			r.running = append(r.running, b.ID)
+		case o.declaresLost(b.ID), mayHaveDroppedRole:
+		case returnsAsVoter:
+			r.running = append(r.running, b.ID)
+		default:
+			r.silent = append(r.silent, b.ID)
+		}
+	}
+	r.lostDisks.AddBrokers(o.lostDisks(image)...)
+	r.brokers = election.Connection(image, o.BrokerListener, r.lostDisks, r.running)
+	if !s.controllersServeTools() {
+		r.cluster = r.brokers
+		r.needsFirstBroker = !slices.ContainsFunc(r.running, runsFromStart)
+	}
+	return r
+}
+
+// controllersServeTools is false below 3.7-IV0, where controllers do not describe their cluster, or report its id.
+func (s *Survey) controllersServeTools() bool {
+	return s.furthest().Image.MetadataVersion().SupportsControllerRegistration()
+}
+
+// callingBrokers returns the other brokers that have called, and are not declared lost. The result is never nil. An
+// open port does not count, because a proxy may accept connections for a stopped broker.
+func (s *Survey) callingBrokers(o Options) []int32 {
+	callers := fetcherIDs(o, func(Fetcher) bool { return true })
+	if earlier, _ := o.earlier.Get(); earlier.Running != nil { // a repeated run does not wait for the calls
+		callers = earlier.Running
+	}
+	ids := []int32{}
+	for _, b := range s.otherBrokers(o) {
+		if slices.Contains(callers, b.ID) && !o.declaresLost(b.ID) {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,184 @@
+package recovery
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"kstorage/checkpoint"
+	"kstorage/features"
+	"kstorage/internal/base/shell"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/testing/crashdisk"
+)
+
+// callsOf returns the calls of brokers that have the log of bootstrapped.
+func callsOf(brokers ...int32) Hearing {
+	var calls []timedCall
+	for _, id := range brokers {
+		calls = append(calls, steadily(id, 1, 8)...)
+	}
+	return hearingOf(calls)
+}
+
+func (h *history) atLevel36() *history {
+	return h.records(&record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: 14})
+}
+
+// stepLines has one line for each step, with its command after a $.
+func stepLines(p *Plan) string {
+	var lines []string
+	for _, s := range p.Steps {
+		lines = append(lines, s.Text+" $"+s.Command)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// stepsFromCopies recovers node 1, whose file is F, with the copies of other nodes.
+func stepsFromCopies(t *testing.T, h *history, o Options, copied ...int) string {
+	t.Helper()
+	d := crashdisk.New()
+	dirs := []string{h.store(d, 1)}
+	for _, id := range copied {
+		dirs = append(dirs, h.store(d, id))
+	}
+	o.Arguments = shell.Target{"--config", "F"}
+	return stepLines(mustPlan(t, d, o, dirs...))
+}
+
+func requireSteps(t *testing.T, steps string, lines ...string) {
+	t.Helper()
+	if want := strings.Join(lines, ".*\n"); !regexp.MustCompile(want).MatchString(steps) {
+		t.Errorf("got\n%s\nwant\n%s", steps, want)
+	}
+}
+
+func TestElectionsPrecedeSilentBrokers(t *testing.T) {
+	const (
+		leads  = `Wait until it leads`
+		wait   = `Wait until the running brokers .*status --bootstrap-server `
+		elect  = `Before you start another broker.*\$kstorage elect `
+		others = `Start the other brokers that have their disks\.`
+		next   = `Give node`
+	)
+	for _, c := range []struct {
+		name     string
+		called   []int32
+		lost     []int32
+		combined int32 // a voter with its disk that is also a broker, or 0
+		want     []string
+	}{
+		{name: "all run", called: []int32{4, 5}, want: []string{leads, next}},
+		{name: "none runs", want: []string{leads, elect + "--config F", others, next}},
+		{name: "one runs", called: []int32{5},
+			want: []string{leads, wait + `b5:\S+ --brokers 1 `, elect + "--bootstrap-server b5:", others, next}},
+		{name: "one runs, and one is lost", called: []int32{5}, lost: []int32{4},
+			want: []string{leads, wait + `b5:\S+ --brokers 1 `, elect + "--bootstrap-server b5:", next}},
+		{name: "all are lost", lost: []int32{4, 5},
+			want: []string{leads, `Before .* one broker at a time, .* repeat .* elect --config F`, next}},
+		{name: "the recovered node is a broker", combined: 1,
+			want: []string{leads, wait + `b1:\S+ --brokers 1 `, elect + "--bootstrap-server b1:", others, next}},
+		{name: "a broker returns as a voter", combined: 2, called: []int32{5},
+			want: []string{"Start node 2", "On the machine", wait + `b2:\S+ --brokers 2 `, elect, others, next}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			h := bootstrapped(t).broker(4).broker(5)
+			copied := []int{4, 5}
+			if c.combined != 0 {
+				h.broker(c.combined)
+			}
+			if c.combined > 1 {
+				copied = append(copied, int(c.combined))
+			}
+			o := optionsOf(1)
+			o.IsBroker = c.combined == 1
+			o.Lost = c.lost
+			for _, id := range c.called {
+				o.Heard.Fetchers = append(o.Heard.Fetchers, hearingOf(steadily(id, 1, h.next)).Fetchers...)
+			}
+			requireSteps(t, stepsFromCopies(t, h, o, copied...), c.want...)
+		})
+	}
+}
+
+func TestFormerBrokerIsNotSilent(t *testing.T) {
+	o := optionsOf(1)
+	o.Heard = callsOf(4, 5)
+	h := bootstrapped(t).records(&record.RegisterBroker{BrokerID: 1, Fenced: true})
+	if steps := stepsFromCopies(t, h, o); strings.Contains(steps, "kstorage elect") {
+		t.Error(steps)
+	}
+}
+
+func TestStepsAskNoControllerBelow37(t *testing.T) {
+	const first = `Unless a broker runs, start only one .*Warning: .* --brokers 1 `
+	asksController := regexp.MustCompile(`(?m)(status|elect) --config|--bootstrap-controller|--auto --config F$`)
+	for name, h := range map[string]*history{
+		"dynamic": bootstrapped(t),
+		"static":  static(t, 1, 2, 3).topic(7),
+	} {
+		t.Run(name, func(t *testing.T) {
+			h.broker(4).broker(5).atLevel36()
+			o := optionsOf(1)
+			o.StaticVoters = configured(1)
+			o.Stopped = []int32{2, 3}
+			silent := stepsFromCopies(t, h, o, 4, 5)
+			requireSteps(t, silent, "Start node 1", first, "Before you start another", "Start the other brokers")
+			withVoter := stepsFromCopies(t, h, o, 2, 4, 5)
+			requireSteps(t, withVoter, first, "Start node 2")
+
+			o.Lost = []int32{4, 5}
+			lost := stepsFromCopies(t, h, o)
+			requireSteps(t, lost, `Unless .* first format it: kstorage format .* --cluster-id `+clusterID)
+
+			o.Lost = nil
+			o.Heard = hearingOf(slices.Concat(steadily(4, 1, h.next), steadily(5, 1, h.next)))
+			running := stepsFromCopies(t, h, o)
+			requireSteps(t, running, "Start node 1", "Wait until it leads", "Give node 2")
+			for _, steps := range []string{silent, withVoter, lost, running} {
+				if asksController.MatchString(steps) {
+					t.Error(steps)
+				}
+			}
+		})
+	}
+}
+
+func TestRepeatedRunKnowsTheRunningBrokers(t *testing.T) {
+	for _, called := range [][]int32{nil, {4}, {4, 5}} {
+		d := crashdisk.New()
+		h := bootstrapped(t)
+		own := h.store(d, 1)
+		o := optionsOf(1)
+		o.Heard = callsOf(called...)
+		first := mustPlan(t, d, o, own, h.store(d, 4), h.store(d, 5))
+		must(t, first.write(d))
+
+		o.earlier = Compare([]*storedlog.Copy{readCopy(t, d, own)}, nil).readSummary(d, o)
+		o.Heard = callsOf(5)
+		if again := mustPlan(t, d, o, own); !slices.Equal(again.Steps, first.Steps) {
+			t.Errorf("after calls of %v: got\n%s\nwant\n%s", called, stepLines(again), stepLines(first))
+		}
+	}
+}
+
+// The summary of an older release does not say which brokers ran, so only those count that call again.
+func TestOlderSummaryShowsNoRunningBroker(t *testing.T) {
+	d := crashdisk.New()
+	own := bootstrapped(t).store(d, 1)
+	o := optionsOf(1)
+	o.Heard = callsOf(4, 5)
+	first := mustPlan(t, d, o, own)
+	must(t, first.write(d))
+	put(t, d, path.Join(own, checkpoint.MetadataDir, keptName(first.header.LeaderEpoch), summaryName),
+		[]byte(`{"voters":[{"nodeId":2,"addresses":["c2:9093"]}],"behind":null,"withDisk":null,"lost":null}`))
+
+	o.earlier = Compare([]*storedlog.Copy{readCopy(t, d, own)}, nil).readSummary(d, o)
+	requireSteps(t, stepLines(mustPlan(t, d, o, own)), "Wait until it leads", "Give node 2")
+	o.Heard = Hearing{}
+	requireSteps(t, stepLines(mustPlan(t, d, o, own)),
+		"Wait until it leads", "Before you start another broker", "Start the other brokers", "Give node 2")
+}
