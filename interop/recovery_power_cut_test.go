@@ -26,7 +26,9 @@ func TestRecoveryAfterPowerCut(t *testing.T) {
 	inSweep("combined without its broker", func(t *testing.T) { // as docs/disaster-recovery.md advises
 		c := recoveredCombinedNode(t)
 		c.startWithoutBroker(c.survivor())
-		c.elect("kstorage elect --bootstrap-controller " + c.survivor().controllerAddress())
+		command := "kstorage elect --bootstrap-controller " + c.survivor().controllerAddress()
+		c.run(command).require(t, 1, "has 3 offline partitions")
+		c.elect(command)
 		c.followSteps()
 	})
 	inSweep("static at level 3.6", func(t *testing.T) {

@@ -139,9 +139,9 @@ func producerID(t *testing.T, broker *node) int64 {
 	return id
 }
 
-// undoRecovery runs the commands of docs/disaster-recovery.md after a mistaken recovery. The copies go into the
-// directory copies.
-func undoRecovery(t *testing.T, broker, controller *node, copies string) {
+// undoCommand returns a block of docs/disaster-recovery.md for a mistaken recovery: 0 is for the broker, and 1 for the
+// controller. The copies go into the directory copies, and systemctl is the body of that command.
+func undoCommand(t *testing.T, block int, metadata, copies, systemctl string) *exec.Cmd {
 	t.Helper()
 	_, section, _ := strings.Cut(readFile(t, "../docs/disaster-recovery.md"),
 		"\n### If a broker stops after the recovery\n")
@@ -149,13 +149,32 @@ func undoRecovery(t *testing.T, broker, controller *node, copies string) {
 	if len(blocks) != 2 {
 		t.Fatalf("the page has the commands %q", blocks)
 	}
-	for i, n := range []*node{broker, controller} {
-		commands := strings.NewReplacer("/var/lib/kafka", n.metadata, "/var/lib/saved", copies).Replace(blocks[i])
-		cmd := exec.Command("bash", "-euc", "systemctl() { :; }\n"+commands)
+	commands := strings.NewReplacer("/var/lib/kafka", metadata, "/var/lib/saved", copies).Replace(blocks[block])
+	return exec.Command("bash", "-uc", "systemctl() { "+systemctl+"; }\n"+commands)
+}
+
+func undoRecovery(t *testing.T, broker, controller *node, copies string) {
+	t.Helper()
+	for block, n := range []*node{broker, controller} {
+		cmd := undoCommand(t, block, n.metadata, copies, "true")
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", commands, err, out)
+			t.Fatalf("%s: %v\n%s", cmd, err, out)
 		}
 	}
+}
+
+// TestUndoStopsAtFailure: the first of two files cannot be copied, and the controller's service does not stop.
+func TestUndoStopsAtFailure(t *testing.T) {
+	t.Parallel()
+	metadata := t.TempDir()
+	shellIn(t, metadata, "touch meta.properties && mkdir __cluster_metadata-0 && cd __cluster_metadata-0 && "+
+		"mkdir before-recovery-1 && touch quorum-state 2.log.deleted && ln -s missing 1.log.deleted")
+	for block := range 2 {
+		if cmd := undoCommand(t, block, metadata, t.TempDir(), "false"); cmd.Run() == nil {
+			t.Errorf("this succeeds: %s", cmd)
+		}
+	}
+	shellIn(t, metadata, "test -e __cluster_metadata-0/quorum-state")
 }
 
 // TestDisasterRecovery takes a majority of the controllers from a Kafka cluster, under traffic, and recovers it. The

@@ -174,4 +174,6 @@ func (c *powerCut) startWithoutBroker(n *node) {
 	changeSettings(c.t, n, "process.roles=controller listeners=CONTROLLER://"+n.controllerAddress())
 	c.held = append(c.held, n)
 	c.startController(n)
+	c.plan("kstorage status --partitions --bootstrap-controller "+n.controllerAddress(),
+		fmt.Sprintf("broker %d is fenced", n.id))
 }

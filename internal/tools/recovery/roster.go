@@ -11,7 +11,7 @@ import (
 // roster sorts the Kafka brokers for the steps after a recovery, and says which nodes the printed commands ask.
 type roster struct {
 	running []int32 // they have called, or a step before the elections starts their nodes
-	silent  []int32 // the others that are not declared lost; they may run, or be stopped after a crash
+	silent  []int32 // the others that are not declared lost, even with a copy; they may run, or have crashed
 
 	lostDisks election.Lost
 	brokers   shell.Target // the running ones come first
