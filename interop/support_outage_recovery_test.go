@@ -126,6 +126,9 @@ func (c *powerCut) elect(command string) {
 			}
 			return
 		}
+		if strings.Contains(r.stdout, "No partition is offline yet") { // the operator waits for the fencing
+			continue
+		}
 		step := printedFirstStep.FindStringSubmatch(r.stdout)
 		if step == nil {
 			c.t.Fatal("elect has failed without a step")
@@ -174,6 +177,4 @@ func (c *powerCut) startWithoutBroker(n *node) {
 	changeSettings(c.t, n, "process.roles=controller listeners=CONTROLLER://"+n.controllerAddress())
 	c.held = append(c.held, n)
 	c.startController(n)
-	c.plan("kstorage status --partitions --bootstrap-controller "+n.controllerAddress(),
-		fmt.Sprintf("broker %d is fenced", n.id))
 }

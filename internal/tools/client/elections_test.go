@@ -56,3 +56,18 @@ func TestShortfall(t *testing.T) {
 		})
 	}
 }
+
+// All brokers have crashed. Node 4 still leads the partition, and has restarted with only its controller.
+func TestControllerDoesNotPassForItsBroker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		all := m.network()
+		described := m.describeCluster(1).(*kmsg.DescribeClusterResponse)
+		described.Brokers = append(described.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: 4, Host: "c4", Port: 1})
+		nodes := network{"c1:1": responding(all["c1:1"], described), "c4:1": all["c2:1"]}
+		outage, err := m.client(nodes, "c1:1").Elections().Survey(t.Context(), election.Lost{})
+		if err != nil || len(outage.FailedLeaders) != 1 {
+			t.Errorf("%+v, %v", outage, err)
+		}
+	})
+}

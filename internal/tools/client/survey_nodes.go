@@ -133,6 +133,8 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 				"broker to ZooKeeper, where it would still serve its partitions", n.ID)
 		}
 		switch {
+		case n.Unfenced.IsYes() && n.HasBrokerRole.IsNo(): // only its controller has restarted
+			n.Responds = evidence.No()
 		case !s.reachedBrokers:
 			if n.Unfenced.IsYes() {
 				unconfirmed = true
@@ -196,7 +198,9 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
 		caughtUp := d.Epoch+1 >= endOffset || s.awaitMetadata(ctx, n, endOffset).IsYes()
 		r.appliesMetadata = evidence.Is(caughtUp)
 	}
-	if s.needsSettings(n.ID) {
+	// The fetches of a combined node's controller must not pass for those of a leader of partitions.
+	mayLackBroker := s.Logs && !isBroker && s.view.Nodes[n.ID].Unfenced.IsYes()
+	if s.needsSettings(n.ID) || mayLackBroker {
 		r.configs = s.askConfigs(ctx, n)
 	}
 }
