@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"kstorage/interop/kafkajars"
 )
 
 // These outages follow "Keep every record" in docs/offline-partitions.md.
@@ -130,7 +128,7 @@ func (o *brokerOutage) recipe(block recipeBlock, partition int, dir, best string
 	_, section, _ := strings.Cut(readFile(o.t, "../docs/offline-partitions.md"), "\n## Keep every record\n")
 	commands := regexp.MustCompile(`(?m)^ {4,}cd .*\n(^ {4,}\S.*\n)+`).FindAllString(section, -1)[block]
 	bin := o.t.TempDir()
-	if err := kafkajars.WriteScripts(bin, filepath.Dir(lab.kafka.jars), lab.logConfig); err != nil {
+	if err := lab.kafka.jvm.WriteScripts(bin); err != nil {
 		o.t.Fatal(err)
 	}
 	cmd := exec.Command("sh", "-c", strings.NewReplacer(

@@ -62,7 +62,6 @@ type server struct {
 // release is a version of Apache Kafka.
 type release struct {
 	version string
-	jars    string // a pattern that matches the jars
 	jvm     kafkajars.JVM
 }
 
@@ -71,7 +70,7 @@ func newRelease(version, jars string) (*release, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &release{version: version, jars: filepath.Join(jars, "*"), jvm: jvm.WithClasses(lab.classes)}, nil
+	return &release{version: version, jvm: jvm.WithClasses(lab.classes)}, nil
 }
 
 // start starts a real Kafka server for n.

@@ -49,7 +49,8 @@ func (n *joiningNode) warnOfOfflinePartitions(image *metadata.Image) {
 
 // planCommand returns the command that works out the elections through the brokers.
 func (n *joiningNode) planCommand(image *metadata.Image, missing []replica) string {
-	return election.PlanCommand(image, n.Config.BrokerListener, n.declareLost(missing), nil)
+	lost := n.declareLost(missing)
+	return election.Command(election.Connection(image, n.Config.BrokerListener, lost, nil), lost).String()
 }
 
 // declareLost returns the value of --lost-disks. If the broker still has other replicas, it names only the given ones.

@@ -218,7 +218,8 @@ func TestStoredClusterIDHasAbsolutePath(t *testing.T) {
 	if err := os.WriteFile("meta.properties", []byte(metaOf(1, "first")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if id, file := storedClusterID(&config.Config{NodeID: 1, MetadataLogDir: "."}); id != "first" || !filepath.IsAbs(file) {
+	id, file := storedClusterID(&config.Config{NodeID: 1, MetadataLogDir: "."})
+	if id != "first" || !filepath.IsAbs(file) {
 		t.Errorf("%s has %q", file, id)
 	}
 }

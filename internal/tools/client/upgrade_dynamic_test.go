@@ -21,6 +21,7 @@ import (
 
 // Voter 3 advertises its machine's name, which only the leader's entry shows to the client of a broker.
 func TestStepThroughBroker(t *testing.T) {
+	hangs := func([]byte) []byte { return silence }
 	for name, c := range map[string]struct {
 		atEntry   server // nil: a controller
 		clusterID string
@@ -31,8 +32,8 @@ func TestStepThroughBroker(t *testing.T) {
 		"the leader responds": {clusterID: clusterOf(1).ClusterID, timeout: time.Minute, sees: true},
 		"another cluster":     {clusterID: "other", timeout: time.Minute},
 		"a secured listener":  {atEntry: func([]byte) []byte { return nil }, timeout: time.Minute},
-		"no response":         {atEntry: func([]byte) []byte { return silence }, timeout: time.Minute, takes: probeTimeout},
-		"a short timeout":     {atEntry: func([]byte) []byte { return silence }, timeout: 4 * time.Second, takes: time.Second},
+		"no response":         {atEntry: hangs, timeout: time.Minute, takes: probeTimeout},
+		"a short timeout":     {atEntry: hangs, timeout: 4 * time.Second, takes: time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(t)
@@ -70,6 +71,7 @@ func TestStepThroughBroker(t *testing.T) {
 }
 
 func TestWhyUnreached(t *testing.T) {
+	const isLinux = runtime.GOOS == "linux" // elsewhere, Go asks the same resolver as Java
 	realRoot := rootdir.FS
 	t.Cleanup(func() { rootdir.FS = realRoot })
 	for name, c := range map[string]struct {
@@ -80,7 +82,7 @@ func TestWhyUnreached(t *testing.T) {
 		"neither connects":          {entry: "closed:1", advertised: "unknown:1"},
 		"a closed port":             {entry: "c1:1", advertised: "closed:1", fails: true},
 		"an unknown name":           {entry: "c1:1", advertised: "unknown:1", modules: "myhostname", fails: true},
-		"Java may resolve the name": {entry: "c1:1", advertised: "unknown:1", modules: "ldap", fails: runtime.GOOS != "linux"},
+		"Java may resolve the name": {entry: "c1:1", advertised: "unknown:1", modules: "ldap", fails: !isLinux},
 		"a silent first DNS server": {entry: "c1:1", advertised: "slow:1"},
 	} {
 		rootdir.FS = fstest.MapFS{"etc/nsswitch.conf": {Data: []byte("hosts: files dns " + c.modules)}}

@@ -24,11 +24,6 @@ func Command(connection shell.Target, lost Lost) shell.Command {
 	return command
 }
 
-// PlanCommand is Command for a tool that knows the metadata.
-func PlanCommand(image *metadata.Image, listener string, lost Lost, started []int32) string {
-	return Command(Connection(image, listener, lost, started), lost).String()
-}
-
 // Connection returns the options that name the cluster in a printed command. They name brokers, because the credentials
 // for the controllers need not work there. They have each broker's endpoint for listener, or else its first endpoint.
 //

@@ -25,7 +25,7 @@ func brokersUpTo(t *testing.T, last int32, unfenced []int32) *metadata.Image {
 	return image
 }
 
-func TestPlanCommandNamesBrokerThatRuns(t *testing.T) {
+func TestCommandNamesBrokerThatRuns(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		brokers  int32
@@ -41,7 +41,8 @@ func TestPlanCommandNamesBrokerThatRuns(t *testing.T) {
 		{name: "all are empty", brokers: 2, lost: "1,2", want: "b:1,b:2"},
 		{name: "a large cluster", brokers: 12, started: []int32{12}, want: "b:12,b:1,b:2,b:3,b:4,b:5,b:6,b:7,b:8,b:9"},
 	} {
-		command := PlanCommand(brokersUpTo(t, c.brokers, c.unfenced), "B", mustParse(t, c.lost), c.started)
+		lost := mustParse(t, c.lost)
+		command := Command(Connection(brokersUpTo(t, c.brokers, c.unfenced), "B", lost, c.started), lost).String()
 		if !strings.HasPrefix(command+" ", "kstorage elect --bootstrap-server "+c.want+" ") {
 			t.Errorf("%s: got %q, want the addresses %s", c.name, command, c.want)
 		}
