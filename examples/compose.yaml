@@ -22,7 +22,9 @@ x-controller: &controller
   command: [start, --auto, --config-from-env]
   restart: unless-stopped
   healthcheck: # unlike status, this passes while another controller is down
-    test: [CMD, kstorage, quorum, --bootstrap-controller, "localhost:9093", --timeout, 5s, describe, --status]
+    # The check takes the node's SASL and TLS settings. With TLS, the certificate must also name localhost.
+    test: [CMD, kstorage, quorum, --config-from-env, --bootstrap-controller, "localhost:9093", --timeout, 5s,
+           describe, --status]
     interval: 5s
     start_period: 1m
 

@@ -149,7 +149,15 @@ func (d *docker) passedCheckAfter(name string, after time.Time) bool {
 	return slices.ContainsFunc(health.Log, func(c check) bool { return c.ExitCode == 0 && c.Start.After(after) })
 }
 
-// The checks of the controllers pass while another one is down, and fail while all crash in a loop.
+var saslSettings = []string{
+	"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:SASL_PLAINTEXT",
+	"KAFKA_SASL_ENABLED_MECHANISMS: PLAIN",
+	"KAFKA_SASL_MECHANISM_CONTROLLER_PROTOCOL: PLAIN",
+	"KAFKA_LISTENER_NAME_CONTROLLER_PLAIN_SASL_JAAS_CONFIG: org.apache.kafka.common.security.plain.PlainLoginModule " +
+		`required username="node" password="secret" user_node="secret";`,
+}
+
+// The checks of the controllers pass with SASL, and while another one is down. They fail while all crash in a loop.
 func TestComposeHealthChecks(t *testing.T) {
 	if ranOnEngine(t) {
 		return
@@ -173,6 +181,12 @@ func TestComposeHealthChecks(t *testing.T) {
 
 	d.write("compose.yaml", original)
 	d.sh("docker compose up --wait")
+
+	for _, setting := range saslSettings {
+		d.addSetting(controllerSettings, setting)
+	}
+	d.sh("docker compose up --wait controller-1 controller-2 controller-3")
+	requireVoters(t, d.sh("docker compose exec controller-1 kstorage status --config-from-env --wait"), "1", "2", "3")
 }
 
 // The broker stops in order although its controllers have stopped first.
