@@ -38,7 +38,7 @@ spec:
            labelSelector: {matchLabels: {app: controller}}}
       containers:
         - name: controller
-          image: kstorage:0.6.0
+          image: kstorage:VERSION # replace this with the image in your registry
           imagePullPolicy: IfNotPresent
           args: [start, --auto, --config-from-env, --metrics-listen, ":9404"]
           env:
@@ -113,7 +113,7 @@ spec:
            labelSelector: {matchLabels: {app: broker}}}
       initContainers:
         - name: format
-          image: kstorage:0.6.0
+          image: kstorage:VERSION # replace this with the image in your registry
           imagePullPolicy: IfNotPresent
           args: [format, --auto, --timeout, 1h, --config-from-env, --write-config, /config/server.properties]
           env:
@@ -130,6 +130,9 @@ spec:
               value: controller-0.controller:9093,controller-1.controller:9093,controller-2.controller:9093
             # Do not use /var/lib/kafka/data: Kafka's image declares a volume there, which would hide the data.
             - {name: KAFKA_LOG_DIRS, value: /var/lib/kafka/log}
+            # By default, a broker that starts without its quorum exits after a minute. A recovery may need its
+            # metadata, and kubectl exec fails in a container that crashes in a loop.
+            - {name: KAFKA_INITIAL_BROKER_REGISTRATION_TIMEOUT_MS, value: "3600000"}
             # Keep these the same as on the controllers. A broker reports its own values to clients, and can use them
             # for a topic that it creates.
             - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kstorage/internal/testing/cluster"
+	"kstorage/interop/examples/recipes"
 	"kstorage/interop/sweep"
 )
 
@@ -63,6 +64,8 @@ func TestKubernetes(t *testing.T) {
 	k.must(k.awaitReady(""))
 	client.check("after a lost broker volume")
 
+	k.correctMistypedSetting()
+
 	scale := k.blocks("Scale the controllers")
 	for range 2 { // the second time, the node ids have been used before
 		k.edit("kubernetes.yaml", "replicas: 3", "replicas: 5")
@@ -91,6 +94,23 @@ func TestKubernetes(t *testing.T) {
 	requireVoters(t, k.sh("kubectl exec controller-0 -- kstorage status --voters 3 --partitions --wait --timeout 3m"),
 		"0", "1", "2")
 	client.check("after a crash of everything")
+}
+
+// correctMistypedSetting runs the update loop with a setting on which controller-0 crashes, and again without it.
+func (k *kubernetes) correctMistypedSetting() {
+	const right, mistyped = `REPLICATION_FACTOR, value: "3"`, `REPLICATION_FACTOR, value: three`
+	loop := k.blocks("Update the pods")[0]
+	k.edit("kubernetes.yaml", right, mistyped)
+	k.allowCrashes = true
+	out, _ := k.try(recipes.Pasted(loop))
+	k.allowCrashes = false
+	if !strings.Contains(out, "controller-0 has crashed") || !strings.HasSuffix(out, recipes.Failed) {
+		k.Fatalf("the loop does not fail for controller-0:\n%s", out)
+	}
+
+	k.edit("kubernetes.yaml", mistyped, right)
+	k.sh(recipes.ForPods(loop, "controller-0=0")) // TestKubernetesUpdate has time for all pods
+	requireVoters(k.T, k.sh("kubectl exec controller-0 -- kstorage status --partitions --wait"), "0", "1", "2")
 }
 
 var expiredSession = regexp.MustCompile(`Broker fenced.*session`)

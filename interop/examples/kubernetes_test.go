@@ -123,6 +123,7 @@ type kubernetes struct {
 	pending []string          // pods that the scheduler cannot place
 
 	delayReadiness bool // to save time, only an update waits for the initial delay of the readiness probe
+	allowCrashes   bool // new pods may crash without failing the test
 }
 
 type pod struct {
@@ -132,6 +133,16 @@ type pod struct {
 	main  atomic.Pointer[container] // nil until the init containers have completed
 	stop  chan syscall.Signal
 	ended chan struct{}
+}
+
+// hasCrashed reports whether a kubelet would restart one of the pod's containers.
+func (p *pod) hasCrashed() bool {
+	select {
+	case <-p.ended:
+		return true
+	default:
+		return false
+	}
 }
 
 func newKubernetes(h *host) *kubernetes {
@@ -151,6 +162,10 @@ func (k *kubernetes) run(args []string, stdin []byte, out output) error {
 		return k.awaitReplicas(strings.TrimPrefix(args[2], "statefulset/"), strings.TrimPrefix(args[1], readyReplicas))
 	case cut(&args, "patch statefulset") && args[1] == "--patch-file":
 		return k.patch(args[0], args[2])
+	case cut(&args, "scale statefulset"):
+		return k.scale(args[0], strings.TrimPrefix(args[1], "--replicas="))
+	case cut(&args, "exec statefulset/controller --"):
+		return k.readyController().exec(args, nil, out)
 	case cut(&args, "exec -i") && k.pods[args[0]] != nil && args[1] == "--":
 		return k.pods[args[0]].main.Load().exec(args[2:], stdin, out)
 	case cut(&args, "exec") && k.pods[args[0]] != nil && args[1] == "--":
@@ -161,13 +176,24 @@ func (k *kubernetes) run(args []string, stdin []byte, out output) error {
 	case cut(&args, "delete pod") && k.pods[args[0]] != nil:
 		k.delete(syscall.SIGTERM, args[0])
 		return k.reconcile()
-	case cut(&args, "wait --for=delete"): // apply has waited
+	case cut(&args, "wait --for=delete"): // apply or scale has waited
 		if slices.ContainsFunc(args, func(arg string) bool { return k.pods[strings.TrimPrefix(arg, "pod/")] != nil }) {
 			return errors.New("the pod still exists")
 		}
 		return nil
 	}
 	return errors.New("the object does not exist, or the test does not model this command")
+}
+
+// readyController returns the container of a ready controller, or nil. interop/parts/kubernetes checks that kubectl
+// chooses such a pod.
+func (k *kubernetes) readyController() *container {
+	for _, name := range slices.Sorted(maps.Keys(k.pods)) {
+		if p := k.pods[name]; strings.HasPrefix(name, "controller-") && p.ready.Load() {
+			return p.main.Load()
+		}
+	}
+	return nil
 }
 
 func (k *kubernetes) apply(name string) error {
@@ -251,10 +277,11 @@ func (k *kubernetes) create(set object, name string, index int) error {
 		"metadata.namespace": namespace, "metadata.labels['apps.kubernetes.io/pod-index']": fmt.Sprint(index),
 	}
 	k.pods[name] = p
+	mayCrash := k.allowCrashes
 	go func() {
 		defer close(p.ended)
 		defer p.close()
-		if err := k.runPod(p, fields, volumes); err != nil {
+		if err := k.runPod(p, fields, volumes); err != nil && !mayCrash {
 			k.Error(err)
 		}
 	}()
@@ -327,6 +354,9 @@ func (k *kubernetes) awaitReplicas(set, replicas string) error {
 		if !strings.HasPrefix(name, set+"-") {
 			continue
 		}
+		if p.hasCrashed() {
+			return errors.New(name + " has crashed")
+		}
 		ready++
 		if k.delayReadiness {
 			delay := time.Duration(p.spec.Containers[0].ReadinessProbe.Delay) * time.Second
@@ -339,11 +369,11 @@ func (k *kubernetes) awaitReplicas(set, replicas string) error {
 	return nil
 }
 
-// awaitReady waits for the pods whose names begin with prefix.
+// awaitReady waits until each pod whose name begins with prefix is ready, or has crashed.
 func (k *kubernetes) awaitReady(prefix string) error {
 	err := cluster.Poll(100*time.Millisecond, func(context.Context) error {
 		for name, p := range k.pods {
-			if strings.HasPrefix(name, prefix) && !p.ready.Load() && !k.Failed() {
+			if strings.HasPrefix(name, prefix) && !p.ready.Load() && !p.hasCrashed() && !k.Failed() {
 				return errors.New(name + " is not ready")
 			}
 		}

@@ -5,6 +5,7 @@ package examples
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -47,11 +48,11 @@ func (k *kubernetes) patch(name, file string) error {
 	if err := decoder.Decode(&patch); err != nil {
 		return err
 	}
-	i := slices.IndexFunc(k.objects, func(o object) bool { return o.Kind == "StatefulSet" && o.Metadata.Name == name })
-	if i < 0 {
-		return errors.New("no such StatefulSet")
+	o, err := k.statefulSet(name)
+	if err != nil {
+		return err
 	}
-	set := &k.objects[i].Spec
+	set := &o.Spec
 	main := &set.Template.Spec.Containers[0]
 	change := patch.Spec.Template.Spec.Containers[0]
 	removesProbes := change.LivenessProbe.Tag == "!!null" && change.ReadinessProbe.Tag == "!!null"
@@ -64,4 +65,25 @@ func (k *kubernetes) patch(name, file string) error {
 	main.LivenessProbe = probe{}
 	main.ReadinessProbe = probe{}
 	return k.reconcile()
+}
+
+// scale changes the replicas of a StatefulSet until the next apply.
+func (k *kubernetes) scale(name, replicas string) error {
+	o, err := k.statefulSet(name)
+	if err != nil {
+		return err
+	}
+	o.Spec.Replicas, err = strconv.Atoi(replicas)
+	if err != nil {
+		return err
+	}
+	return k.reconcile()
+}
+
+func (k *kubernetes) statefulSet(name string) (*object, error) {
+	i := slices.IndexFunc(k.objects, func(o object) bool { return o.Kind == "StatefulSet" && o.Metadata.Name == name })
+	if i < 0 {
+		return nil, errors.New("no such StatefulSet")
+	}
+	return &k.objects[i], nil
 }

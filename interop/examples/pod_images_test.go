@@ -21,6 +21,9 @@ func imageOf(name string) (image, error) {
 	repository, tag, _ := strings.Cut(name, ":")
 	switch repository {
 	case "kstorage":
+		if tag != "VERSION" {
+			return image{}, fmt.Errorf("%s looks like a published image, but the page says to replace kstorage:VERSION", name)
+		}
 		return image{entrypoint: []string{programPath}, build: buildKstorage}, nil
 	case "apache/kafka":
 		l, err := apacheLayout(tag)

@@ -25,6 +25,8 @@ const (
 	confirmBlock
 )
 
+const secondCluster = "If the controllers have created a second cluster"
+
 // requireBackup runs the block that saves a backup.
 func (s *site) requireBackup(heading string) {
 	s.Helper()
@@ -64,6 +66,8 @@ func (s *site) clusterIDOf(plan string) string {
 func confirmed(block, option string) string {
 	return strings.Replace(block, "--cluster-id ID", option, 1)
 }
+
+func withoutLastCommand(block string) string { return block[:strings.LastIndex(block, "&&")] }
 
 // recoverFromPipe runs the block with the pipe twice, and then the commands that follow the confirmation.
 func (s *site) recoverFromPipe(page []string) string {
@@ -155,7 +159,7 @@ func testSecondCluster(t *testing.T, accident func(d *docker, replaceControllers
 	})
 	d.awaitLog("broker", "INCONSISTENT_CLUSTER_ID")
 
-	steps := d.blocks("If the controllers have created a second cluster")
+	steps := d.blocks(secondCluster)
 	d.addSetting(controllerSettings, strings.TrimSpace(steps[0]))
 	d.sh(steps[1])
 	page := d.blocks("Recover in Compose")
@@ -182,7 +186,7 @@ func TestComposeRecoveryWithKafkaControllers(t *testing.T) {
 	// Kafka's leader sends records to a broker before they are committed, so the broker may be ahead.
 	pipe := len(page) - 1
 	page[pipe] = strings.Replace(page[pipe], "controller-1 recover", "controller-1-format recover", 1)
-	page[confirmBlock], _, _ = strings.Cut(page[confirmBlock], "docker compose exec")
+	page[confirmBlock] = withoutLastCommand(page[confirmBlock])
 	d.recoverFromPipe(page)
 	d.sh("docker compose restart broker")
 	requireVoters(t, d.sh(statusFromOutside), "1", "2", "3")
@@ -226,8 +230,43 @@ func TestKubernetesRecovery(t *testing.T) {
 	for i := range page {
 		page[i] = strings.ReplaceAll(page[i], "controller-0", "controller-2")
 	}
-	pause, _, _ := strings.Cut(page[planBlock], "kubectl exec")
-	k.sh(pause)
+	k.sh(withoutLastCommand(page[planBlock]))
 	k.recoverFromPipe(page)
 	check("after a recovery from a broker")
+
+	k.edit("kubernetes-recover.yaml", "start: 2", "start: 0")
+	k.createSecondCluster()
+	k.recoverFirstCluster()
+	check("after a second cluster")
+}
+
+// createSecondCluster stops the cluster, and starts it again without the volumes of the controllers.
+func (k *kubernetes) createSecondCluster() {
+	k.sh(k.blocks("Kubernetes")[1])
+	k.sh("for id in 0 1 2; do kubectl delete pvc data-controller-$id; done")
+	k.pending = []string{"broker-0", "broker-1", "broker-2"}
+	k.sh("kubectl apply -f kubernetes.yaml")
+	k.must(k.awaitReady("controller-"))
+	k.pending = nil
+	k.must(k.reconcile())
+}
+
+// recoverFirstCluster takes the metadata from a broker that has been without its quorum since its start.
+func (k *kubernetes) recoverFirstCluster() {
+	const defaultRegistrationTimeout = time.Minute
+	broker := k.pods["broker-0"]
+	k.must(cluster.Until("the broker starts", func() bool { return broker.main.Load() != nil }))
+	k.must(broker.main.Load().process.Await(regexp.MustCompile("Waiting for the controller to acknowledge")))
+	wouldExit := time.After(defaultRegistrationTimeout)
+
+	_, dir, _ := strings.Cut(strings.TrimSpace(k.blocks(secondCluster)[0]), ": ")
+	k.edit("kubernetes.yaml", "/var/lib/kafka/log", dir)
+	k.sh("kubectl apply -f kubernetes.yaml")
+	page := k.blocks("Recover in Kubernetes")
+	k.sh(withoutLastCommand(page[planBlock]))
+
+	<-wouldExit
+	pipe := len(page) - 1
+	page[pipe] = k.page().Amend(page[pipe], secondCluster, "recover")
+	k.recoverFromPipe(page)
 }

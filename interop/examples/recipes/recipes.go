@@ -13,16 +13,43 @@ const InKafkasContainer = "Run kstorage in Kafka's container"
 var (
 	block     = regexp.MustCompile(`(?m)(^    .*\n)+`)
 	imageLine = regexp.MustCompile(`(?m)^    image: (.*)\n`)
+	podList   = regexp.MustCompile(`for node in [^;]*;`)
 )
 
 // Page is the text of docs/containers.md.
 type Page string
 
-// Blocks returns the indented blocks of a section.
-func (p Page) Blocks(heading string) []string {
+func (p Page) section(heading string) string {
 	_, section, _ := strings.Cut(string(p), "# "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n#")
-	return block.FindAllString(section, -1)
+	return section
+}
+
+// Blocks returns the indented blocks of a section.
+func (p Page) Blocks(heading string) []string {
+	return block.FindAllString(p.section(heading), -1)
+}
+
+// Amend gives a command of a script the options with which the text of a section quotes it, as in `delete pod --force`.
+func (p Page) Amend(script, heading, command string) string {
+	quoted := regexp.MustCompile("`(" + regexp.QuoteMeta(command) + " --[^`]+)`").FindStringSubmatch(p.section(heading))
+	if quoted == nil {
+		return script
+	}
+	return strings.ReplaceAll(script, command, quoted[1])
+}
+
+// ForPods returns the loop of "Update the pods" with another list.
+func ForPods(loop, list string) string {
+	return podList.ReplaceAllLiteralString(loop, "for node in "+list+";")
+}
+
+// Failed ends the output of a Pasted block that has the exit code 1, and has left its shell running.
+const Failed = "exit code 1\n"
+
+// Pasted returns a script that runs a block as a terminal does, without set -e, and prints its exit code.
+func Pasted(block string) string {
+	return "set +e\n" + block + "echo exit code $?\n"
 }
 
 // Convert makes each service of a compose file run kstorage in Kafka's container. If the program is mounted from the

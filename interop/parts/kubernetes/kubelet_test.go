@@ -5,15 +5,21 @@ package kubernetes
 import (
 	"context"
 	"errors"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 )
+
+// mistyped is a setting on which a controller crashes.
+var mistyped = variable{"KAFKA_DEFAULT_REPLICATION_FACTOR", "three"}
 
 // kubelet stands in for the kubelets and the volume provisioner of one namespace. It starts no container.
 type kubelet struct {
 	plane      *controlPlane
 	namespace  string
 	leaderless atomic.Bool // the controllers fail their readiness probes
+	abandoned  sync.Map    // has the UIDs of the pods whose machine is off
 
 	provisioned map[string]bool // by the UID of the claim
 }
@@ -61,14 +67,16 @@ func (k *kubelet) provision(c claim) error {
 }
 
 func (k *kubelet) syncPod(p pod, o objects) error {
-	if p.Spec.NodeName == "" {
+	_, isAbandoned := k.abandoned.Load(p.Metadata.UID)
+	if p.Spec.NodeName == "" || isAbandoned {
 		return nil
 	}
 	path := "/api/v1/namespaces/" + k.namespace + "/pods/" + p.Metadata.Name
 	hasProbe := p.Spec.Containers[0].ReadinessProbe != nil
 	failsProbe := hasProbe && p.set() == "controller" && k.leaderless.Load()
+	crashes := slices.Contains(p.Spec.Containers[0].Env, mistyped)
 	ready := "True"
-	if failsProbe || p.Metadata.deleted() {
+	if failsProbe || crashes || p.Metadata.deleted() {
 		ready = "False"
 	}
 	if p.condition("Ready").Status != ready {

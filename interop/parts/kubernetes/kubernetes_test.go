@@ -13,10 +13,13 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/interop/examples/recipes"
 	"kstorage/interop/parts"
 )
 
 const manifest = "kubernetes.yaml"
+
+var allPods = []string{"broker-0", "broker-1", "broker-2", "controller-0", "controller-1", "controller-2"}
 
 func TestKubernetes(t *testing.T) {
 	parts.Program(t, "kubectl", install)
@@ -60,6 +63,10 @@ func scale(s *site) {
 	five := s.awaitReady(5, 3)
 	s.requireSpread(five, "controller", 1, 2, 2)
 
+	loop := strings.Replace(s.page.Blocks("Update the pods")[0], "=3", "=5", 1)
+	s.sh(recipes.ForPods(loop, "controller-3=3 controller-4=4"))
+	s.requireReplaced(five, s.awaitReady(5, 3), "controller-3", "controller-4")
+
 	s.edit(manifest, "replicas: 5", "replicas: 3")
 	s.sh(page[1])
 	s.requireReplaced(five, s.awaitReady(3, 3), "controller-3", "controller-4", "data-controller-3", "data-controller-4")
@@ -71,6 +78,10 @@ func scale(s *site) {
 	s.edit(manifest, "replicas: 4", "replicas: 3")
 	s.sh("kubectl apply -f " + manifest)
 	s.requireReplaced(three, s.awaitReady(3, 3))
+
+	s.sh(s.page.Blocks("Kubernetes")[1])
+	s.awaitReady(0, 0)
+	s.requireReplaced(three, s.install(), allPods...)
 }
 
 func replaceVolume(s *site) {
@@ -81,6 +92,11 @@ func replaceVolume(s *site) {
 		s.requireReplaced(before, after, name, "data-"+name)
 		before = after
 	}
+
+	// No kubelet confirms the end of a pod whose machine is off.
+	s.kubelet.abandoned.Store(before.pod("controller-0").Metadata.UID, true)
+	s.sh(s.page.Amend(s.page.Blocks("Replace a volume")[0], "Replace a volume", "delete pod"))
+	s.requireReplaced(before, s.awaitReady(3, 3), "controller-0", "data-controller-0")
 }
 
 func update(s *site) {
@@ -90,9 +106,24 @@ func update(s *site) {
 	s.sh("kubectl apply -f " + manifest)
 	s.requireReplaced(before, s.awaitReady(3, 3))
 
-	s.sh(s.page.Blocks("Update the pods")[0])
-	s.requireReplaced(before, s.awaitReady(3, 3),
-		"broker-0", "broker-1", "broker-2", "controller-0", "controller-1", "controller-2")
+	loop := s.page.Blocks("Update the pods")[0]
+	s.edit(manifest, "storage: 10Gi", "storage: 11Gi")
+	s.requireFailure(loop, "Forbidden")
+	s.requireReplaced(before, s.awaitReady(3, 3))
+	s.edit(manifest, "storage: 11Gi", "storage: 10Gi")
+
+	s.edit(manifest, `value: "3"`, "value: "+mistyped.Value)
+	s.requireFailure(strings.Replace(loop, "--timeout=30m", "--timeout=1s", 1), "failed: kubectl wait")
+	crashing := s.await("controller-0 crashes", func(o objects) bool {
+		return o.pod("controller-0").condition("Ready").Status == "False"
+	})
+	s.requireReplaced(before, crashing, "controller-0")
+	s.edit(manifest, "value: "+mistyped.Value, `value: "3"`)
+
+	if out := s.sh(loop); strings.Contains(out, "controller-0 is Running start: kstorage status --can-stop 0") {
+		s.Fatal("the loop needs the pod that crashes")
+	}
+	s.requireReplaced(before, s.awaitReady(3, 3), allPods...)
 	got := s.sh("kubectl get pods -o jsonpath='{.items[*].spec.containers[0].resources.requests.memory}'; echo")
 	if want := "3Gi 3Gi 3Gi 512Mi 512Mi 512Mi\n"; got != want {
 		s.Fatalf("the pods request %q, want %q", got, want)

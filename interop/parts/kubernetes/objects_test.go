@@ -22,11 +22,14 @@ func (m metadata) deleted() bool { return m.DeletionTimestamp != "" }
 
 type condition struct{ Type, Status, Message string }
 
+type variable struct{ Name, Value string }
+
 type pod struct {
 	Metadata metadata
 	Spec     struct {
 		NodeName   string
 		Containers []struct {
+			Env            []variable
 			ReadinessProbe *struct{}
 		}
 	}

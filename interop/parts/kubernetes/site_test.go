@@ -22,20 +22,26 @@ import (
 const root = "../../.."
 
 // prelude precedes each script. Since no container runs, kubectl exec only requires a running pod, and prints what that
-// pod runs. A failed call ends the script even before && or ||, where bash -e would go on.
+// pod runs. A failed call ends the script even before && or ||, where bash -e would go on. After set +e, it only fails.
+//
+// To learn which pod of a StatefulSet kubectl chooses, inPod names a container that is missing, and reads the error.
 const prelude = `
 kubectl() {
 	if [ "$1" = exec ]; then inPod "$@"; else command kubectl --warnings-as-errors "$@"; fi || {
 		echo "failed: kubectl $*" >&2
-		kill $$
+		[[ $- = *e* ]] && kill $$
 	}
 }
 inPod() {
 	shift
 	if [ "$1" = -i ]; then shift; cat; fi
 	local fields='{.status.phase}{.metadata.deletionTimestamp} {.spec.containers[0].args[0]}' state
-	state=$(command kubectl get pod "$1" -o jsonpath="$fields") || return
-	echo "$1 is $state: ${*:3}"
+	local pod=$1
+	if [[ $pod = statefulset/* ]]; then
+		pod=$(command kubectl exec "$1" -c missing -- true 2>&1 | grep -o "${1#*/}-[0-9]*") || return
+	fi
+	state=$(command kubectl get pod "$pod" -o jsonpath="$fields") || return
+	echo "$pod is $state: ${*:3}"
 	[ "${state% *}" = Running ]
 }
 `
@@ -100,6 +106,14 @@ func (s *site) sh(script string) string {
 	out, _ := p.Read()
 	s.Logf("\n%s\n%s", script, out)
 	return string(out)
+}
+
+// requireFailure pastes a block, which must fail with a message.
+func (s *site) requireFailure(block, message string) {
+	s.Helper()
+	if out := s.sh(recipes.Pasted(block)); !strings.Contains(out, message) || !strings.HasSuffix(out, recipes.Failed) {
+		s.Fatalf("the block does not fail with %q", message)
+	}
 }
 
 // edit replaces the first occurrence of old in the copy of an example.
