@@ -162,10 +162,11 @@ func (s searchCase) advertisesCanonicalName() bool {
 }
 
 // keepsListedAddresses reports whether each voter advertises its listed address. A pod's name with the cluster's domain
-// counts as that address.
+// counts as that address. But --auto decides by the exact text of advertised.listeners whether a voter may bootstrap.
 func (s searchCase) keepsListedAddresses() bool {
 	if s.advertisesCanonicalName() {
-		return s.naming == machineNames || s.naming == podNames
+		needsExactText := s.way == wayAuto && s.listeners.kind == advertisesName
+		return s.naming == machineNames || (s.naming == podNames && !needsExactText)
 	}
 	return s.listeners.kind != advertisesLocalhost
 }
