@@ -104,7 +104,7 @@ func checkTopicConfigs(image *metadata.Image) error {
 			value, _ := image.Config(config.OfTopic, topic, name)
 			if err := check(value); err != nil {
 				errs = append(errs, &problem.Problem{
-					What:  fmt.Sprintf("topic %s has a setting that Kafka 4 and kstorage refuse", topic),
+					What:  fmt.Sprintf("topic %s has a setting that Kafka 4.4 and kstorage refuse", topic),
 					Where: err.Error(),
 					Fix:   "set a valid value before the move, or remove it:\n" + deleteConfigCommand(topic, name).String(),
 				})
