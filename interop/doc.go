@@ -52,4 +52,5 @@
 //
 // Package kafkacontroller, in a subdirectory, compares the decisions of active controllers. Package examples runs the
 // deployment examples. Package drill follows our advice after accidents. Command record writes testdata again.
+// Package kafkajars starts every JVM, and package namespaces runs a test in Linux namespaces.
 package interop

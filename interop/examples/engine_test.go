@@ -22,6 +22,7 @@ import (
 
 	"kstorage/internal/testing/cluster"
 	"kstorage/interop/examples/engine"
+	"kstorage/interop/namespaces"
 )
 
 // ranOnEngine is ranInNamespaces for a test that calls newDocker.
@@ -32,16 +33,14 @@ func ranOnEngine(t *testing.T) bool {
 	}
 	requireEngine(t)
 	t.Parallel()
-	requirePass(t, engineTestCommand(t))
+	namespaces.RequirePass(t, engineTestCommand(t))
 	return true
 }
 
 // requireEngine skips the test if this machine cannot run an engine.
 func requireEngine(t *testing.T) {
 	t.Helper()
-	if unavailable != nil {
-		t.Skip(unavailable)
-	}
+	namespaces.Require(t)
 	_, err := engine.Find()
 	if err != nil && os.Getenv("CI") == "true" {
 		t.Fatal(err) // .ci/run installs the programs

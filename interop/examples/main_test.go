@@ -40,8 +40,6 @@ var (
 	archive = os.Getenv("EXAMPLES_ARCHIVE") // the path of the image kstorage, for a test on Docker
 )
 
-var unavailable error // why the tests cannot run
-
 func inNamespaces() bool { return namespaces.Inside() }
 
 func TestMain(m *testing.M) {
@@ -60,8 +58,7 @@ func TestMain(m *testing.M) {
 
 // runOuter prepares what the tests need, and runs them.
 func runOuter(m *testing.M) error {
-	unavailable = namespaces.Check()
-	if unavailable != nil {
+	if namespaces.Check() != nil { // each test reports that
 		m.Run()
 		return nil
 	}
@@ -111,7 +108,7 @@ func ranInNamespaces(t *testing.T) bool {
 	}
 	namespaces.Require(t)
 	t.Parallel()
-	requirePass(t, testCommand(t))
+	namespaces.RequirePass(t, testCommand(t))
 	return true
 }
 
@@ -121,10 +118,4 @@ func testCommand(t *testing.T) *exec.Cmd {
 	// Only this process may remove the directory. In the namespaces, directories of the machine are mounted below it.
 	cmd.Env = append(cmd.Env, "EXAMPLES_PROGRAM="+program, "EXAMPLES_JARS="+jars, "EXAMPLES_SCRATCH="+t.TempDir())
 	return cmd
-}
-
-// requirePass runs a command of testCommand.
-func requirePass(t *testing.T, cmd *exec.Cmd) {
-	t.Helper()
-	namespaces.RequirePass(t, cmd)
 }

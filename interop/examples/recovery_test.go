@@ -257,7 +257,7 @@ func (k *kubernetes) recoverFirstCluster() {
 	broker := k.pods["broker-0"]
 	k.must(cluster.Until("the broker starts", func() bool { return broker.main.Load() != nil }))
 	k.must(broker.main.Load().process.Await(regexp.MustCompile("Waiting for the controller to acknowledge")))
-	wouldExit := time.After(defaultRegistrationTimeout)
+	wouldExit := time.After(defaultRegistrationTimeout + 10*time.Second)
 
 	_, dir, _ := strings.Cut(strings.TrimSpace(k.blocks(secondCluster)[0]), ": ")
 	k.edit("kubernetes.yaml", "/var/lib/kafka/log", dir)
