@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/features"
 	"kstorage/internal/base/rootdir"
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/wire"
@@ -59,7 +60,9 @@ func TestStepThroughBroker(t *testing.T) {
 			for range 2 {
 				step, err := cluster.askStep(t.Context(), health.WithRelease)
 				refuses := strings.Contains(step.Obstacle(), "voter 3 at machine3:1 instead of c3:1")
-				if err != nil || refuses != c.sees || step.Advertised.IsUnknown() == c.sees {
+				warning := step.Warning(features.Level{Name: features.KRaftVersionName, Level: 1})
+				namesCheck := strings.HasSuffix(warning, "run: kstorage status --bootstrap-controller c1:1,c2:1,c3:1")
+				if err != nil || refuses != c.sees || namesCheck == c.sees {
 					t.Errorf("%s: %+v, %v", name, step, err)
 				}
 			}
