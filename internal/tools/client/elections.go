@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -49,11 +50,17 @@ func (e *Elections) restartTimeout() (settleUntil time.Time) {
 func (e *Elections) Survey(ctx context.Context, lost election.Lost) (*election.Outage, error) {
 	settleUntil := e.restartTimeout()
 	survey := Survey{Doing: "find the offline partitions", Partitions: true, Logs: true, Settings: true, AsksBrokers: true}
+	var restarts health.Restarts
 	survey.Pending = func(v *health.View) string {
 		if time.Now().After(settleUntil) {
 			return ""
 		}
-		return unsettled(v, lost)
+		restarting := restarts.Pending(v, time.Now())
+		if len(v.Offline) > 0 {
+			return unsettled(v, lost)
+		}
+		// Before the command reports that each partition has a leader, no leader may be a process that has crashed.
+		return cmp.Or(unsettled(v, lost), restarting)
 	}
 	v, leaderless, err := survey.Run(ctx, e.cluster)
 	e.mayStartBroker = leaderless || (v != nil && mayStartBroker(v))

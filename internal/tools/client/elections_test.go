@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -70,4 +71,23 @@ func TestControllerDoesNotPassForItsBroker(t *testing.T) {
 			t.Errorf("%+v, %v", outage, err)
 		}
 	})
+}
+
+// The brokers fetch, as they do early in a start after a crash. Only the end of their old sessions would show that.
+func TestSurveyOutlastsSessionsOfBrokersWithClosedPorts(t *testing.T) {
+	const sessionTimeout = 9 * time.Second
+	for _, closed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			nodes := m.network()
+			if closed {
+				nodes = network{"c1:1": nodes["c1:1"]}
+			}
+			start := time.Now()
+			_, err := m.client(nodes, "c1:1").Elections().Survey(t.Context(), election.Lost{})
+			if waited := time.Since(start); err != nil || (waited > sessionTimeout) != closed {
+				t.Errorf("closed ports: %v; after %v: %v", closed, waited, err)
+			}
+		})
+	}
 }

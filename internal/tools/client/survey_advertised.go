@@ -39,7 +39,7 @@ func advertisedIn(described Node, entries map[int32]string) health.Advertised {
 }
 
 // askAdvertised asks the leader, in one attempt of a task. It reads the metadata log only if the leader's list of
-// controllers is not enough. On another listener, the result is unknown if the client cannot read the log.
+// controllers is not enough. On another port, the result is unknown if the client cannot read the log.
 func (c *Cluster) askAdvertised(
 	ctx context.Context, t task, q *health.Quorum,
 ) (advertised evidence.Value[health.Advertised], err error) {
