@@ -56,7 +56,15 @@ jobs:
             run: |
               export INTEROP_ALL=1
               sweeps="^($(cut -d ' ' -f 1 interop/sweep/tests.txt | paste -s -d '|'))\$"
-              go run ./interop/runtests -tags "$TAGS" -timeout 3h -parallel 3 -run "$sweeps" ./interop
+              git config --global --add safe.directory "$GITHUB_WORKSPACE"
+              sudo --preserve-env env PATH="$PATH" HOME="$HOME" \
+                go run ./interop/runtests -tags "$TAGS" -timeout 5h -parallel 3 -run "$sweeps" \
+                -skip '^TestAddressSearch$' ./interop
+          - name: search of addresses # alone, because it counts each warning, and JVMs would make its nodes slow
+            run: |
+              git config --global --add safe.directory "$GITHUB_WORKSPACE"
+              sudo --preserve-env env PATH="$PATH" HOME="$HOME" INTEROP_ALL=1 \
+                go run ./interop/runtests -tags "$TAGS" -timeout 1h -run '^TestAddressSearch$' ./interop
           - name: examples # all of them, because the runner has a newer engine of Docker than Debian 12
             run: |
               git config --global --add safe.directory "$GITHUB_WORKSPACE"
