@@ -244,6 +244,7 @@ func (c *outage) follow(t *testing.T, text, command string) {
 	case strings.HasPrefix(text, "Start node 1"):
 		c.start(t, c.engine, n)
 	case strings.HasPrefix(text, "Restart broker"): // they lack a last record, but no replica has moved
+	case strings.HasPrefix(text, "Start the other brokers"): // they run, but recover awaits no call of a copied one
 	case strings.HasPrefix(text, "Leave node"): // the next command waits for it
 	case strings.HasPrefix(command, "kstorage format"):
 		killServers(c.servers[n.id])

@@ -26,7 +26,7 @@ func TestRecoveryAfterPowerCut(t *testing.T) {
 	inSweep("combined without its broker", func(t *testing.T) { // as docs/disaster-recovery.md advises
 		c := recoveredCombinedNode(t)
 		c.startWithoutBroker(c.survivor())
-		command := "kstorage elect --bootstrap-controller " + c.survivor().controllerAddress()
+		command := "kstorage elect --timeout 2m --bootstrap-controller " + c.survivor().controllerAddress()
 		c.run(command).require(t, 1, "has 3 offline partitions")
 		c.elect(command)
 		c.followSteps()

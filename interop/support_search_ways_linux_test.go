@@ -120,7 +120,7 @@ func (c *searchCluster) takeStep(t *testing.T) (objected bool) {
 	if r.exit != 0 {
 		t.Fatal("the other levels of the release must not depend on the step")
 	}
-	if c.keepsListedAddresses() || !hasWarning(r) {
+	if c.keepsListedAddresses() || warningsOf(r) == nil {
 		c.awaitDynamic(t)
 	}
 	if c.dynamicVoters(t) > 0 {
