@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -98,8 +100,11 @@ func (q *sharingVoters) recoverFromCopies(t *testing.T) {
 	q.machines[0].kstorage(t, q.nodes[0], append(plan, "--cluster-id", clusterID)...).require(t, 0, "")
 	q.machines[0].startKafka(t, q.nodes[0]).wait(t, started)
 	for i := 1; i < len(q.nodes); i++ {
+		if err := os.Remove(filepath.Join(q.nodes[i].metadataDir(), "quorum-state")); err != nil {
+			t.Fatal(err)
+		}
 		q.machines[i].startKafka(t, q.nodes[i]).wait(t, started)
-		q.machines[i].kstorage(t, q.nodes[i], "quorum", "add-controller", "--timeout", "2m").require(t, 0, "")
+		q.machines[i].kstorage(t, q.nodes[i], "quorum", "add-controller", "--timeout", "2m", "--replace").require(t, 0, "")
 	}
 	q.machines[0].kstorage(t, q.nodes[0], "status", "--voters", "3", "--wait", "--timeout", "2m").require(t, 0, "Healthy")
 }
