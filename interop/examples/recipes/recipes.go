@@ -39,6 +39,17 @@ func (p Page) Amend(script, heading, command string) string {
 	return strings.ReplaceAll(script, command, quoted[1])
 }
 
+// ScaledLoop returns the loop of "Update the pods" with another count, in the place that the section's text quotes.
+func (p Page) ScaledLoop(count string) string {
+	const heading = "Update the pods"
+	loop := p.Blocks(heading)[0]
+	quoted := regexp.MustCompile("`(=[0-9]+)`").FindStringSubmatch(p.section(heading))
+	if quoted == nil {
+		return loop
+	}
+	return strings.Replace(loop, quoted[1], "="+count, 1)
+}
+
 // ForPods returns the loop of "Update the pods" with another list.
 func ForPods(loop, list string) string {
 	return podList.ReplaceAllLiteralString(loop, "for node in "+list+";")

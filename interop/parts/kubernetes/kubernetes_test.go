@@ -63,8 +63,7 @@ func scale(s *site) {
 	five := s.awaitReady(5, 3)
 	s.requireSpread(five, "controller", 1, 2, 2)
 
-	loop := strings.Replace(s.page.Blocks("Update the pods")[0], "=3", "=5", 1)
-	s.sh(recipes.ForPods(loop, "controller-3=3 controller-4=4"))
+	s.sh(recipes.ForPods(s.page.ScaledLoop("5"), "controller-3=3 controller-4=4"))
 	s.requireReplaced(five, s.awaitReady(5, 3), "controller-3", "controller-4")
 
 	s.edit(manifest, "replicas: 5", "replicas: 3")
