@@ -86,11 +86,15 @@ func FindPassedOver(root fs.FS, workingDir string, conf *config.Config) *PassedO
 			continue // a machine may have several nodes
 		}
 		logDirs := strings.Join(conf.LogDirs, ",")
+		const forKafka = "a Kafka server needs that setting too, unless it starts from the file of --write-config"
+		keep := "to keep the data, pass --override log.dirs=" + dir
+		fixes := []string{keep, "to start without it, pass --override log.dirs=" + logDirs, forKafka}
+		if named { // the configuration has that value already
+			fixes = []string{keep, forKafka, "to start without the data, ignore this warning"}
+		}
 		return &PassedOver{Certain: sameNode && !named, Problem: problem.Problem{
 			What: fmt.Sprintf("%s has the data of a node, but this node would start empty in %s", dir, logDirs),
-			Fix: fmt.Sprintf("to keep the data, pass --override log.dirs=%s\n"+
-				"to start without it, pass --override log.dirs=%s\n"+
-				"a Kafka server needs that setting too, unless it starts from the file of --write-config", dir, logDirs),
+			Fix:  strings.Join(fixes, "\n"),
 		}}
 	}
 	return nil
