@@ -271,14 +271,21 @@ func (v *View) brokerFaults(r Requirements) (faults []string) {
 		}
 	}
 	if inService < r.Brokers {
-		faults = append(faults, fmt.Sprintf("the cluster has %s in service, not %d",
-			problem.Counted(inService, "Kafka broker"), r.Brokers))
+		tooFew := fmt.Sprintf("the cluster has %s in service, not %d", problem.Counted(inService, "Kafka broker"), r.Brokers)
+		if slices.ContainsFunc(v.sortedNodes(), v.isRunningKstorageBroker) {
+			tooFew += " (kstorage brokers store no topics, and do not count)"
+		}
+		faults = append(faults, tooFew)
 		faults = append(faults, v.unlistedObservers()...)
 	}
 	if inService < r.Brokers || r.Partitions {
 		faults = append(faults, absent...)
 	}
 	return faults
+}
+
+func (v *View) isRunningKstorageBroker(n *Node) bool {
+	return n.Broker.IsYes() && n.isKstorage() && v.Watch.IsUp(n.ID)
 }
 
 // unlistedObservers describes the observers that a broker has not listed. It omits a broker without its listener.
