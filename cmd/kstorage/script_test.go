@@ -37,6 +37,7 @@ var update = flag.Bool("update", false, "rewrite the texts that scripts compare 
 //
 // and those of nodetest. CID is a cluster id, SNAPSHOT a file that Kafka 4.4.0 wrote, and KAFKA32 a directory with
 // the files of a cluster that Kafka 3.2 created.
+// STORES is the directory with the certificates.
 func TestScript(t *testing.T) {
 	t.Parallel()
 	self, err := os.Executable()
@@ -51,10 +52,13 @@ func TestScript(t *testing.T) {
 	must(t, err)
 	unversioned, err := filepath.Abs("../../internal/server/node/testdata/kafka-3.2")
 	must(t, err)
+	stores, err := filepath.Abs("../../internal/security/testdata")
+	must(t, err)
 	watch := pastedCommands.Watch(t)
 	nodetest.Run(t, watch, self, "../../testdata/script", *update, commands, func(e *testscript.Env) {
 		e.Setenv("TZ", "UTC")
 		e.Setenv("SNAPSHOT", snapshot)
+		e.Setenv("STORES", stores)
 		e.Setenv("KAFKA32", unversioned)
 		e.Setenv(nodetest.PowerDropped, "1")
 		e.Setenv("KSTORAGE_TEST_SEED", "1")

@@ -82,6 +82,8 @@ type surveyor struct {
 	view      *health.View
 	addresses map[int32][]Node // each node of view, at each address where the client may reach it
 	readTime  time.Duration    // of the reads of the metadata log that have succeeded
+	// sharesProtocol is set if an unfenced broker has registered a listener with the security protocol of the client.
+	sharesProtocol bool
 
 	// These outlive an attempt.
 	last       *health.View // the newest complete view
@@ -149,6 +151,7 @@ func (s *surveyor) survey(ctx context.Context, first *health.Quorum) error {
 	s.view = &health.View{Watch: health.NewWatch(first), Connection: s.cluster.options.Connection}
 	s.addresses = map[int32][]Node{}
 	s.readTime = 0
+	s.sharesProtocol = false
 	brief := s.timeFor(health.WatchTime)
 	addressesCtx, cancel := context.WithTimeout(ctx, brief)
 	addresses := askAddresses(addressesCtx, s.cluster)

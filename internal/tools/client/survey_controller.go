@@ -109,11 +109,15 @@ func (s *surveyor) addBroker(leader Node, b *metadata.Broker, dynamicMinISR evid
 	if len(n.BrokerListeners) > 0 {
 		n.BrokerAddress = evidence.Of(n.BrokerListeners[0])
 	}
+	usable := s.usableListeners(leader, b)
+	if n.Unfenced.IsYes() && len(usable) > 0 {
+		s.sharesProtocol = true
+	}
 	switch {
 	case s.AsksBrokers, s.mayHaveRolledBack(n): // the controller of a combined node responds even if its broker does not
-		s.addresses[b.ID] = append(s.usableListeners(leader, b), s.addresses[b.ID]...)
+		s.addresses[b.ID] = append(usable, s.addresses[b.ID]...)
 	case s.Upgrade && s.upgradeNeedsFile(n):
-		s.addresses[b.ID] = append(s.addresses[b.ID], s.usableListeners(leader, b)...)
+		s.addresses[b.ID] = append(s.addresses[b.ID], usable...)
 	}
 }
 

@@ -146,9 +146,19 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 		}
 	}
 	if unconfirmed {
-		s.unseen("no broker responds to this client at its advertised address, so one that has crashed and is " +
-			"starting again counts as up until it is fenced: use --bootstrap-server on a machine that reaches all brokers")
+		s.warnOfUnreachedBrokers()
 	}
+}
+
+func (s *surveyor) warnOfUnreachedBrokers() {
+	const countsAsUp = "that has crashed and is starting again counts as up until it is fenced"
+	if s.cluster.options.Controllers && !s.sharesProtocol {
+		s.unseen("no listener of the brokers has the security protocol of this command, so a broker %s: connect with "+
+			"--bootstrap-server instead, and pass that listener's client settings with --command-config", countsAsUp)
+		return
+	}
+	s.unseen("no broker responds to this client at its advertised address, so one %s: "+
+		"use --bootstrap-server on a machine that reaches all brokers", countsAsUp)
 }
 
 // askNode tries the addresses of a node in turn, until one has given what the survey needs.
