@@ -20,7 +20,7 @@ func nodeWithBackup(t *testing.T) {
 func TestPipesAndCompressedFiles(t *testing.T) {
 	nodeWithBackup(t)
 	const (
-		compressed = `it is compressed with gzip\n(.*\n)? *fix: +decompress it with gzip -dc, `
+		compressed = `it is compressed with gzip\n(.*\n)? *fix: .*\n +otherwise decompress it with gzip -dc, `
 		segment    = "d1/__cluster_metadata-0/00000000000000000000.log"
 		special    = `0\.log: not a regular file`
 	)
@@ -35,6 +35,9 @@ func TestPipesAndCompressedFiles(t *testing.T) {
 		{"kstorage dump --state backup.gz", 1, compressed},
 		{restoreCommand + "backup.gz", 1, compressed},
 		{restoreCommand + "- <backup.gz", 1, compressed},
+
+		{"tar -czf backup.tgz backup && " + restoreCommand + "backup.tgz", 1, "tar archive, .* the extracted backup"},
+		{"mkdir empty && tar -C empty -xf backup.tgz && " + restoreCommand + "empty/backup --dry-run", 0, ""},
 
 		{"gzip -dc backup.gz | kstorage check --json /dev/fd/0", 0, `"topics": *[1-9]`},
 		{"head -c 1000 backup | kstorage check /dev/fd/0", 1, "is cut off"},

@@ -89,7 +89,7 @@ func (a *archive) read(in io.Reader) error {
 	if _, err := buffered.Peek(2); errors.Is(err, io.EOF) {
 		return errors.New("it is empty")
 	}
-	if compressed := compressionOf(buffered); compressed != nil {
+	if compressed := compressionOf(buffered, wantedDirectory); compressed != nil {
 		return compressed
 	}
 	counted := &countingReader{in: buffered}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 
+	"kstorage/checkpoint"
 	"kstorage/internal/base/problem"
 )
 
@@ -17,15 +18,22 @@ var compressions = map[string]struct{ format, decompressor string }{
 	"PK\x03\x04":       {"zip", "unzip -p"},
 }
 
-// compressionOf returns nil unless a stream is compressed. It consumes nothing.
-func compressionOf(in *bufio.Reader) *InputError {
+const (
+	wantedBackup    = "the extracted backup"
+	wantedDirectory = "the directory that has " + checkpoint.MetadataDir
+)
+
+// compressionOf returns nil unless a stream is compressed. It consumes nothing. wanted is what the caller can read of an
+// extracted archive.
+func compressionOf(in *bufio.Reader, wanted string) *InputError {
 	const longestMagicBytes = 6
 	first, _ := in.Peek(longestMagicBytes) // the caller's own read reports a failure
 	for magic, c := range compressions {
 		if bytes.HasPrefix(first, []byte(magic)) {
 			return &InputError{
 				Reason: "it is compressed with " + c.format,
-				Fix:    "decompress it with " + c.decompressor + ", and pass the output as a file or a pipe",
+				Fix: "if it is a tar archive, extract it into an empty directory, and pass " + wanted + "\n" +
+					"otherwise decompress it with " + c.decompressor + ", and pass the output as a file or a pipe",
 			}
 		}
 	}
@@ -34,7 +42,7 @@ func compressionOf(in *bufio.Reader) *InputError {
 
 // RefuseCompressed returns a *problem.Problem if a stream is compressed. It consumes nothing.
 func RefuseCompressed(in *bufio.Reader, name string) error {
-	compressed := compressionOf(in)
+	compressed := compressionOf(in, wantedDirectory)
 	if compressed == nil {
 		return nil
 	}

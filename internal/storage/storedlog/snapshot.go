@@ -76,7 +76,7 @@ const maxAtomicRecords = 10_000
 // ReadBackup loads a file for format --restore and for check. It refuses the file if no options could restore it.
 // Beside an error, Image is set if the file could be loaded.
 func ReadBackup(in *Input, progress Progress) (b Backup, err error) {
-	if compressed := compressionOf(in.Reader); compressed != nil {
+	if compressed := compressionOf(in.Reader, wantedBackup); compressed != nil {
 		return b, compressed
 	}
 	defer progress.Show("")
