@@ -58,6 +58,9 @@ func (s *session) check(paths []string) error {
 	if err != nil {
 		return err
 	}
+	for _, c := range copies {
+		c.AdviseDeletion(disk.OS)
+	}
 	survey := recovery.Compare(copies, recovery.DescribeVoter)
 	s.warnOfMigration(survey.Copies)
 	if survey.LeaderUnknown {

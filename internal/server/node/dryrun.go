@@ -41,6 +41,7 @@ func Check(c *config.Config, localHostName func() string) (warnings []string, er
 		logErr = nil
 		logWarnings = []string{dirs.MetadataDir + " has no metadata log, so the cluster's metadata was not checked"}
 	} else if logErr == nil {
+		stored.AdviseDeletion(disk.OS)
 		logWarnings, logErr = checkStoredMetadata(stored, &dirs)
 		if !stored.Corrupt {
 			intact = &stored.Recovered

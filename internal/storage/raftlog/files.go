@@ -20,7 +20,7 @@ import (
 const (
 	QuorumStateName       = "quorum-state"
 	EpochStartsName       = "leader-epoch-checkpoint"
-	partitionMetadataName = "partition.metadata"
+	PartitionMetadataName = "partition.metadata"
 )
 
 // partitionMetadata is the content of partition.metadata.

@@ -102,9 +102,9 @@ func (l *Log) recoverFiles(r *recovery) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	err = l.decodeFile(partitionMetadataName, checkPartitionMetadata)
+	err = l.decodeFile(PartitionMetadataName, checkPartitionMetadata)
 	if errors.Is(err, fs.ErrNotExist) {
-		return l.writeFile(partitionMetadataName, []byte(partitionMetadata))
+		return l.writeFile(PartitionMetadataName, []byte(partitionMetadata))
 	}
 	return err
 }

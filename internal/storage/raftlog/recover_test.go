@@ -198,7 +198,7 @@ func TestLostLog(t *testing.T) {
 		if test.epochs != nil {
 			put(t, d, testDir+"/"+EpochStartsName, AppendEpochStarts(nil, test.epochs))
 		}
-		put(t, d, testDir+"/"+partitionMetadataName, []byte(partitionMetadata))
+		put(t, d, testDir+"/"+PartitionMetadataName, []byte(partitionMetadata))
 		before := files(t, d)
 		for range 2 { // the error is permanent
 			_, _, err := Open(d, testDir, small)

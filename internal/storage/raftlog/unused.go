@@ -47,7 +47,7 @@ func Unused(fsys disk.FS, dir string, id raft.NodeID) (bool, error) {
 		name := e.Name()
 		_, isSegment := parseSegmentName(name)
 		switch {
-		case isSegment || name == partitionMetadataName || isTemporary(name):
+		case isSegment || name == PartitionMetadataName || isTemporary(name):
 		case name == EpochStartsName:
 			data, err := fsys.ReadFile(filepath.Join(dir, name))
 			if err != nil {

@@ -52,6 +52,8 @@ type Copy struct {
 	Dynamic   bool            `json:"-"` // the voters are in the metadata log
 	Recovered raft.Recovered  `json:"-"` // what a starting node would find in the log
 	IdleFrom  int64           `json:"-"` // from this offset on, the log has only no-ops and control records
+
+	corruptions map[*problem.Problem]*raftlog.CorruptError // the cause of each problem that is a corrupt file
 }
 
 // KeptPrefix begins the name of the directory, in that of the metadata log, to which a recovery links the old files.
@@ -239,8 +241,7 @@ func (c *Copy) open(fsys disk.FS, progress Progress) (*raftlog.Log, raft.Recover
 			return nil, recovered, err
 		}
 		if corruption.Reason != reason { // each segment may lack the same snapshot
-			c.problem("the metadata log is corrupt: "+corruption.Reason,
-				fmt.Sprintf("%s, byte %d", corruption.File, corruption.Offset), logdir.FixLostLog)
+			c.addCorruption(corruption)
 		}
 		c.Corrupt = true
 		reason = corruption.Reason
@@ -248,6 +249,19 @@ func (c *Copy) open(fsys disk.FS, progress Progress) (*raftlog.Log, raft.Recover
 			return nil, recovered, err
 		}
 	}
+}
+
+func (c *Copy) addCorruption(corruption *raftlog.CorruptError) {
+	p := &problem.Problem{
+		What:  "the metadata log is corrupt: " + corruption.Reason,
+		Where: fmt.Sprintf("%s, byte %d", corruption.File, corruption.Offset),
+		Fix:   logdir.FixLostLog,
+	}
+	c.Problems = append(c.Problems, p)
+	if c.corruptions == nil {
+		c.corruptions = map[*problem.Problem]*raftlog.CorruptError{}
+	}
+	c.corruptions[p] = corruption
 }
 
 var errNewerKafka = errors.New("only a newer Kafka writes that")

@@ -105,7 +105,7 @@ func readReport(in io.Reader, path string) ([]*storedlog.Copy, error) {
 		}
 	}
 	for _, c := range report.Copies {
-		c.Path = path + ": " + c.Path // otherwise it could pass for the directory with that path on this machine
+		c.SetReport(path)
 	}
 	return report.Copies, nil
 }

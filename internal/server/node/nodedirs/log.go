@@ -59,7 +59,7 @@ func (st *Storage) openLog() (MetadataLog, error) {
 		err = &problem.Problem{
 			What:  "the metadata log is corrupt: " + corrupt.Reason,
 			Where: fmt.Sprintf("%s, byte %d", corrupt.File, corrupt.Offset),
-			Fix:   st.fixLog(),
+			Fix:   cmp.Or(storedlog.FixByDeletion(st.fs, corrupt), st.fixLog()),
 			Err:   err,
 		}
 	}
