@@ -27,9 +27,10 @@ import (
 
 // realQuorum is static voters that run the shipping server in this process, on fake time.
 type realQuorum struct {
-	t       *testing.T
-	network memnet.Network
-	voters  []*realVoter
+	t        *testing.T
+	network  memnet.Network
+	voters   []*realVoter
+	buffered bool // connections hold one write, because both sides of a failing TLS handshake write at once
 }
 
 // realVoter has the log directories "metadata" and "data" below dir.
@@ -128,7 +129,7 @@ func (v *realVoter) start(fsys disk.FS) {
 func (v *realVoter) local(address string) string {
 	host, port, _ := net.SplitHostPort(address)
 	switch host {
-	case "", "0.0.0.0", "localhost":
+	case "", "0.0.0.0", "::", "localhost":
 		return net.JoinHostPort(cmp.Or(v.machine, "127.0.0.1"), port)
 	}
 	return cmp.Or(v.resolved[address], address)
@@ -139,7 +140,19 @@ func (v *realVoter) listen(address string) (net.Listener, error) {
 }
 
 func (v *realVoter) dial(ctx context.Context, address string) (net.Conn, error) {
-	return v.quorum.network.Dial(ctx, v.local(address))
+	conn, err := v.quorum.network.Dial(ctx, v.local(address))
+	if err != nil || !v.quorum.buffered {
+		return conn, err
+	}
+	near, far := net.Pipe()
+	go copyAndClose(far, conn)
+	go copyAndClose(conn, far)
+	return near, nil
+}
+
+func copyAndClose(to, from net.Conn) {
+	io.Copy(to, from)
+	to.Close()
 }
 
 // restart also gives the node the time to catch up and register.

@@ -45,7 +45,7 @@ func TestStepThatReplacesAddresses(t *testing.T) {
 				run := func(command string) outcome { return q.voters[0].kfeatures(ipAddresses, command) }
 				for _, command := range []string{"plan", "upgrade"} {
 					got := run(command + " --release-version 4.1")
-					got.require(t, 0, "kraft.version=1 is left out", "as in CONTROLLER://10.0.0.1:9093,")
+					got.require(t, 0, "kraft.version=1 is left out", "beside its other listeners, as in CONTROLLER://")
 					got.require(t, 0, c.named...)
 				}
 				q.requireKRaftVersion(ipAddresses, 0)
@@ -66,6 +66,57 @@ func TestStepThatReplacesAddresses(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestVotersThatBindTheIPv6Wildcard(t *testing.T) {
+	const reason = "voter 3 at [::]:9093 (a wildcard address) instead of 10.0.0.3:9093."
+	secondListeners := []string{"10.0.0.1:9094", "10.0.0.2:9094", "10.0.0.3:9094"}
+	withShippedVoters(t, ipAddresses, []string{"", "", ""}, func(t *testing.T, q *realQuorum) {
+		for i, v := range q.voters {
+			v.configure("listeners=CONTROLLER://[::]:9093,ADMIN://"+secondListeners[i],
+				"controller.listener.names=CONTROLLER,ADMIN")
+		}
+		q.format(features.Baseline)
+		q.startAll()
+		if healthy, messages := q.voters[0].status(ipAddresses); !healthy || strings.Contains(messages, "same address") {
+			t.Errorf("status is healthy: %v, with %q", healthy, messages)
+		}
+		for _, addresses := range [][]string{ipAddresses, secondListeners} {
+			q.voters[0].kfeatures(addresses, "upgrade --release-version 4.4").require(t, 0, "is left out", reason)
+			q.voters[0].kfeatures(addresses, makeDynamic).require(t, 1, reason)
+		}
+		q.advertiseInTurn(ipAddresses)
+		q.requireLastingStep(ipAddresses)
+	})
+}
+
+// requireLastingStep requires that the step passes, and that the quorum then survives a full stop.
+func (q *realQuorum) requireLastingStep(entries []string) {
+	q.t.Helper()
+	q.voters[0].kfeatures(entries, makeDynamic).require(q.t, 0, stepWarning)
+	q.stopAll()
+	q.startAll()
+	q.requireKRaftVersion(entries, 1)
+}
+
+func TestLeaderThatListsItselfAsLocalhost(t *testing.T) {
+	withShippedVoters(t, ipAddresses, []string{"localhost:9093", "", ""}, func(t *testing.T, q *realQuorum) {
+		leader := q.voters[0]
+		leader.configure("controller.quorum.voters=1@localhost:9093,2@10.0.0.2:9093,3@10.0.0.3:9093")
+		for _, v := range q.voters[1:] { // so that voter 1 wins the election
+			v.configure("controller.quorum.election.timeout.ms=60000", "controller.quorum.fetch.timeout.ms=60000")
+		}
+		q.format(features.Baseline)
+		q.startAll()
+		const reason = "voter 1 at localhost:9093 (a loopback address). "
+		leader.kfeatures(ipAddresses, "upgrade --release-version 4.4").require(t, 0, "is left out", reason)
+		leader.kfeatures(ipAddresses, makeDynamic).require(t, 1, reason)
+		for _, v := range q.voters[1:] {
+			v.configure("controller.quorum.election.timeout.ms=1000", "controller.quorum.fetch.timeout.ms=2000")
+		}
+		q.advertiseInTurn(ipAddresses)
+		q.requireLastingStep(ipAddresses)
+	})
 }
 
 // The first view of the command lacks the address of voter 3.

@@ -103,6 +103,9 @@ func anyName(get Lookup) (bool, error) {
 	return ok && value == "", nil
 }
 
+// ChecksNames reports whether the client uses TLS, and refuses a certificate that is for another host.
+func (c *Client) ChecksNames() bool { return c != nil && c.tls != nil && !c.anyName }
+
 // TLS returns the configuration for a connection to host, a name or an address. nil: it is not encrypted.
 func (c *Client) TLS(host string) *tls.Config {
 	return c.TLSForAlias(host, func() string { return host })

@@ -45,6 +45,13 @@ func IsWildcard(address string) bool {
 	return net.ParseIP(host).IsUnspecified()
 }
 
+// IsIPv4Wildcard reports whether the host of an address is 0.0.0.0. Kafka refuses to advertise that wildcard, whereas
+// it advertises [::] as it is.
+func IsIPv4Wildcard(address string) bool {
+	host, _ := split(address)
+	return net.ParseIP(host).Equal(net.IPv4zero)
+}
+
 // split returns the host of an address in lower case, and its port.
 func split(address string) (host, port string) {
 	host, port, _ = net.SplitHostPort(address)

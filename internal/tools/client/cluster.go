@@ -39,6 +39,7 @@ type Cluster struct {
 	reader      remote.LogReader // of all surveys and looks, so that a command loads the metadata once
 
 	leadersEntryFailed bool // see askLeadersEntry
+	votersLackTLS      bool // askAdvertised has read that the first controller listener has no TLS
 }
 
 // NewCluster returns a client. It does not connect yet, but Settings.Timeout, the time for all calls together, starts

@@ -8,13 +8,15 @@ import (
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/hostport"
 	"kstorage/internal/config/addressing"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
 
 // This file finds out what the voters of a static quorum advertise on their first controller listener. DescribeQuorum
 // has only their entries in controller.quorum.voters. Their registrations have the advertised addresses, and a broker
-// does not report those.
+// does not report those. A registration with 0.0.0.0 is left out: it is from before Kafka 3.9, and does not show what
+// the voter will advertise.
 
 // listedAdvertised returns the addresses that a controller has listed, if it was asked on its first listener.
 // DescribeCluster does not name the listener, so the port of the bootstrap address must be that of an entry.
@@ -31,7 +33,7 @@ func (c *Cluster) listedAdvertised(asked Node, q *health.Quorum) evidence.Value[
 func advertisedIn(described Node, entries map[int32]string) health.Advertised {
 	advertised := health.Advertised{}
 	for _, m := range described.members() {
-		if entries[m.ID] != "" && !addressing.IsWildcard(m.Address) {
+		if entries[m.ID] != "" && !addressing.IsIPv4Wildcard(m.Address) {
 			advertised[m.ID] = m.Address
 		}
 	}
@@ -63,6 +65,7 @@ func (c *Cluster) askAdvertised(
 	switch {
 	case err == nil:
 		advertised = evidence.Of(c.registeredAdvertised(listener, entries))
+		c.votersLackTLS = c.isRegisteredWithoutTLS(listener)
 	case c.policy(t).retries(err) || remote.Expired(ctx):
 		return advertised, err
 	default: // such as a missing permission
@@ -101,9 +104,18 @@ func (c *Cluster) registeredAdvertised(listener string, entries map[int32]string
 	for _, controller := range c.reader.Backup().Image.Controllers() {
 		e, found := controller.Endpoint(listener)
 		address := hostport.Join(e.Host, e.Port)
-		if found && entries[controller.ID] != "" && !addressing.IsWildcard(address) {
+		if found && entries[controller.ID] != "" && !addressing.IsIPv4Wildcard(address) {
 			advertised[controller.ID] = address
 		}
 	}
 	return advertised
+}
+
+// isRegisteredWithoutTLS reports whether a listener lacks TLS, in the metadata that the client has read.
+func (c *Cluster) isRegisteredWithoutTLS(listener string) bool {
+	const plaintext, saslPlaintext = 0, 2
+	return slices.ContainsFunc(c.reader.Backup().Image.Controllers(), func(controller *metadata.Controller) bool {
+		e, found := controller.Endpoint(listener)
+		return found && (e.SecurityProtocol == plaintext || e.SecurityProtocol == saslPlaintext)
+	})
 }

@@ -2,7 +2,10 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -10,6 +13,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/base/nss"
 	"kstorage/internal/config/addressing"
+	"kstorage/internal/security/certpath"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
@@ -33,12 +37,16 @@ func (c *Cluster) askStep(ctx context.Context, request health.StepRequest) (heal
 		if err != nil {
 			return err
 		}
+		step.LeaderID = q.LeaderID
 		step.Listener, step.Entries = q.Entries()
 		step.Advertised, err = c.askAdvertised(ctx, t, q)
 		if err != nil || step.Obstacle() != "" {
 			return err
 		}
-		unreached := c.tryReplacements(ctx, step.Replacements())
+		if c.checksCertificates(step) {
+			step.Uncertified = tryEach(ctx, step.Changes(), c.isUncertified)
+		}
+		unreached := tryEach(ctx, step.Replacements(), c.whyUnreached)
 		if remote.Expired(ctx) { // connections have failed for lack of time, which says nothing about the addresses
 			return pendingf("not all voters have responded yet: %w", context.DeadlineExceeded)
 		}
@@ -48,21 +56,63 @@ func (c *Cluster) askStep(ctx context.Context, request health.StepRequest) (heal
 	return step, err
 }
 
-// tryReplacements returns DynamicStep.Unreached.
-func (c *Cluster) tryReplacements(ctx context.Context, replaced []addressing.Replacement) map[int32]string {
-	unreached := map[int32]string{}
+// tryEach calls try for all voters at the same time, and returns the results by node id.
+func tryEach[T any](
+	ctx context.Context, voters []addressing.Replacement, try func(context.Context, addressing.Replacement) T,
+) map[int32]T {
+	results := map[int32]T{}
 	var lock sync.Mutex
 	var attempts sync.WaitGroup
-	for _, r := range replaced {
+	for _, r := range voters {
 		attempts.Go(func() {
-			why := c.whyUnreached(ctx, r)
+			result := try(ctx, r)
 			lock.Lock()
 			defer lock.Unlock()
-			unreached[r.NodeID] = why
+			results[r.NodeID] = result
 		})
 	}
 	attempts.Wait()
-	return unreached
+	return results
+}
+
+// checksCertificates reports whether the voters use TLS with each other, and this client checks host names. The client
+// of a broker sees only the addresses of voters without TLS.
+func (c *Cluster) checksCertificates(step health.DynamicStep) bool {
+	if len(step.Entries) < 2 || !c.options.Controllers || !c.options.Settings.Security.ChecksNames() {
+		return false
+	}
+	// The client may use a second listener. A first one without TLS would take a handshake for a request of 369 MB.
+	return !c.votersLackTLS
+}
+
+// isUncertified reports whether a voter's certificate is for the host of its entry, but not for the advertised one. The
+// advertised address comes first, because a proxy there may have a certificate of its own.
+func (c *Cluster) isUncertified(ctx context.Context, r addressing.Replacement) bool {
+	advertisedHost, _, _ := net.SplitHostPort(r.Advertised)
+	listedHost, _, _ := net.SplitHostPort(r.Listed)
+	for _, address := range []string{r.Advertised, r.Listed} {
+		err := c.handshake(ctx, address, advertisedHost)
+		if err == nil {
+			return false
+		}
+		if mismatch, ok := errors.AsType[x509.HostnameError](err); ok {
+			return certpath.IsFor(mismatch.Certificate, listedHost)
+		}
+	}
+	return false
+}
+
+// handshake opens a TLS connection that expects a certificate for host, and closes it. It sends no SASL credentials.
+func (c *Cluster) handshake(ctx context.Context, address, host string) error {
+	ctx, cancel := context.WithTimeout(ctx, min(probeTimeout, c.Remaining()/8))
+	defer cancel()
+	conn, err := c.options.Dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	encrypted := tls.Client(conn, c.options.Settings.Security.TLS(host))
+	defer encrypted.Close()
+	return encrypted.HandshakeContext(ctx)
 }
 
 // whyUnreached returns "" unless this machine connects to the entry of a voter, but not to its advertised address.

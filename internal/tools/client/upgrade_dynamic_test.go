@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -107,5 +108,66 @@ func TestWhyUnreached(t *testing.T) {
 				t.Errorf("%s: %q", name, why)
 			}
 		})
+	}
+}
+
+// advertisingLast returns the nodes of a static quorum whose voter 3 has registered a host. The brokers accept
+// each update, and count those that are more than a validation.
+func advertisingLast(m *model, host string, updates *atomic.Int32) network {
+	m.static = true
+	nodes := m.network()
+	described := m.describeCluster(1).(*kmsg.DescribeClusterResponse)
+	described.Brokers[2].Host = host
+	nodes["c1:1"] = responding(nodes["c1:1"], described)
+	apis := append(slices.Clone(quorumAPIs), int16(kmsg.Metadata), int16(kmsg.UpdateFeatures))
+	broker := speaks(m.t, apis, func(q kmsg.Request) (kmsg.Response, error) {
+		if update, ok := q.(*kmsg.UpdateFeaturesRequest); ok && !update.ValidateOnly {
+			updates.Add(1)
+		}
+		return m.respond(4, q)
+	})
+	for _, address := range []string{"b4:1", "b5:1", "b6:1"} {
+		nodes[address] = broker
+	}
+	return nodes
+}
+
+// An upgrade looks at the addresses twice: for its view, and before it sends the level.
+func TestWhichLooksHoldBackTheStep(t *testing.T) {
+	for name, c := range map[string]struct {
+		host  string
+		looks int32 // that reach the leader
+		sent  bool
+	}{
+		"the IPv6 wildcard":             {host: "::", looks: 2},
+		"a controller before Kafka 3.9": {host: "0.0.0.0", looks: 2, sent: true},
+		"the second look fails":         {host: "localhost", looks: 1},
+		"both looks fail":               {host: "localhost", sent: true},
+	} {
+		for _, request := range []health.StepRequest{health.WithRelease, health.ByName} {
+			synctest.Test(t, func(t *testing.T) {
+				var updates, looks atomic.Int32
+				m := newModel(t)
+				nodes := advertisingLast(m, c.host, &updates)
+				cluster := m.client(nodes, "b4:1")
+				cluster.options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+					if address == "c1:1" && looks.Add(1) > c.looks {
+						address = "closed:1"
+					}
+					return nodes.dial(ctx, address)
+				}
+				levels := []features.Level{{Name: features.KRaftVersionName, Level: 1}}
+				v, err := cluster.Features().ViewBeforeUpgrade(t.Context(), levels, request)
+				if err != nil {
+					t.Fatal(err)
+				}
+				outcome := Raise{Levels: levels, Warn: func(string) {}}.Run(t.Context(), cluster, v)
+				sent := updates.Load() > 0
+				warns := strings.Contains(v.Step.Warning(levels[0]), "which this command cannot see")
+				if outcome.Err != nil || sent != c.sent || warns != (c.looks == 0) {
+					t.Errorf("%s: sent %v, with %+v after %+v", name, sent, outcome, v.Step)
+				}
+			})
+		}
 	}
 }

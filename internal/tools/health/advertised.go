@@ -34,18 +34,16 @@ func (c *Census) mayHaveWrongAddresses(cause Cause) bool {
 	return c.mayRefuseEachOther(cause) || (hasRestarted && (cause == ControllersDown || cause == LeaderUnusable))
 }
 
-// sharing names the voters that advertise one address, or returns "".
-func (a Advertised) sharing() string {
-	address, voters := addressing.Shared(a)
+// sharing names the voters that advertise one address. It returns "" for an empty address.
+func sharing(address string, voters []int32) string {
 	if address == "" {
 		return ""
 	}
 	return fmt.Sprintf("the %s advertise the same address, %s", problem.Named("voter", voters), address)
 }
 
-// conflict is sharing with the effects on a static quorum, and the way out.
-func (a Advertised) conflict() string {
-	shared := a.sharing()
+// conflict adds the effects on a static quorum, and the way out, to a result of sharing.
+func conflict(shared string) string {
 	if shared == "" {
 		return ""
 	}
@@ -58,8 +56,8 @@ func (v *View) sharedAddressWarnings() []string {
 	q := v.Watch.Last
 	if !q.Dynamic() {
 		advertised, _ := v.Advertised.Get()
-		if conflict := advertised.conflict(); conflict != "" {
-			return []string{conflict}
+		if shared := sharing(addressing.Shared(advertised)); shared != "" {
+			return []string{conflict(shared)}
 		}
 		return nil
 	}

@@ -80,7 +80,9 @@ func TestStepAwaitsLevelThatShowsAddresses(t *testing.T) {
 		v := cluster{voters: ids(1, 2)}.view()
 		v.Levels = []features.Level{metadataLevel(c.present)}
 		v.Step = c.step
-		if why := v.StaysStatic(features.Level{Name: features.KRaftVersionName, Level: 1}); (why != "") != c.leftOut {
+		why := v.StaysStatic(features.Level{Name: features.KRaftVersionName, Level: 1})
+		namesOptions := strings.Contains(why, "repeat the upgrade with --config or --bootstrap-controller")
+		if (why != "") != c.leftOut || namesOptions != c.leftOut {
 			t.Errorf("%s: %q", name, why)
 		}
 	}

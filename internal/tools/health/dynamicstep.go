@@ -26,6 +26,7 @@ const (
 // DynamicStep has the addresses that the step to a dynamic quorum would store, and those that it would replace.
 type DynamicStep struct {
 	Request    StepRequest
+	LeaderID   int32
 	Listener   string           // the first controller listener
 	Entries    map[int32]string // in the leader's controller.quorum.voters
 	Advertised evidence.Value[Advertised]
@@ -33,6 +34,24 @@ type DynamicStep struct {
 	// Unreached says why this machine does not connect to the advertised address of a voter, although it connects to
 	// the entry. Only ByName needs it.
 	Unreached map[int32]string
+	// Uncertified is true for a voter whose certificate is for the host of its entry, but not for the advertised one.
+	Uncertified map[int32]bool
+}
+
+// voters returns both addresses of each voter whose advertised address is known, in the order of the ids.
+func (s DynamicStep) voters() (all []addressing.Replacement) {
+	advertised, _ := s.Advertised.Get()
+	for _, id := range slices.Sorted(maps.Keys(advertised)) {
+		all = append(all, addressing.Replacement{NodeID: id, Listed: s.Entries[id], Advertised: advertised[id]})
+	}
+	return all
+}
+
+// Changes returns the voters that advertise another text than their entry. Unlike Replacements, it includes a name
+// that only gains its domain, and voters on one machine.
+func (s DynamicStep) Changes() []addressing.Replacement {
+	isKept := func(r addressing.Replacement) bool { return addressing.Same(r.Advertised, r.Listed) }
+	return slices.DeleteFunc(s.voters(), isKept)
 }
 
 // Replacements returns the voters whose address the step is known to replace.
@@ -41,22 +60,36 @@ func (s DynamicStep) Replacements() []addressing.Replacement {
 	return addressing.Replacements(s.Entries, func(id int32) string { return advertised[id] })
 }
 
+// doubtful returns the Replacements, and the other voters whose advertised address is known to fail.
+func (s DynamicStep) doubtful() (voters []addressing.Replacement) {
+	replaced := s.Replacements()
+	for _, r := range s.voters() {
+		// The entries are from the leader's file. The leader never connects to its own, so that may be localhost too.
+		isLocalLeader := r.NodeID == s.LeaderID && r.IsLoopback() && addressing.OnSeveralMachines(s.Entries)
+		if slices.Contains(replaced, r) || isLocalLeader || s.Uncertified[r.NodeID] {
+			voters = append(voters, r)
+		}
+	}
+	return voters
+}
+
 // Obstacle returns why the quorum must stay static, with the way out, or "". Unknown addresses pass with a warning,
 // because a client that reaches only the brokers could not take the step otherwise.
 func (s DynamicStep) Obstacle() string {
 	advertised, _ := s.Advertised.Get()
-	replaced := s.Replacements()
-	if len(replaced) == 0 {
-		return advertised.conflict()
+	shared := sharing(addressing.SharedOnceStored(advertised))
+	doubtful := s.doubtful()
+	if len(doubtful) == 0 {
+		return conflict(shared)
 	}
-	if shared := advertised.sharing(); shared != "" {
-		return shared + ", and " + s.describe(replaced)
+	if shared != "" {
+		return shared + ", and " + s.describe(doubtful)
 	}
 	fails := func(r addressing.Replacement) bool { return s.failure(r) != "" }
-	if s.Request == ByName && !slices.ContainsFunc(replaced, fails) {
+	if s.Request == ByName && !slices.ContainsFunc(doubtful, fails) {
 		return ""
 	}
-	return s.describe(replaced)
+	return s.describe(doubtful)
 }
 
 // JudgeStep is s.Obstacle, and also leaves the step out of a release while the controllers do not register. No command
@@ -68,35 +101,61 @@ func (v *View) JudgeStep(s DynamicStep) string {
 		return s.Obstacle()
 	}
 	return fmt.Sprintf("at metadata.version %v, the voters do not show the addresses that a dynamic quorum would "+
-		"store; repeat the upgrade once that level has risen", present)
+		"store; once that level has risen, repeat the upgrade with --config or --bootstrap-controller, because "+
+		"through a broker it cannot see the addresses of secured controllers", present)
 }
 
 // failure returns why an advertised address is known to fail, or "".
 func (s DynamicStep) failure(r addressing.Replacement) string {
-	if r.IsLoopback() {
+	switch {
+	case s.Uncertified[r.NodeID]:
+		return "its certificate is not for that host"
+	case addressing.IsWildcard(r.Advertised):
+		return "a wildcard address"
+	case r.IsLoopback():
 		return "a loopback address"
 	}
 	return s.Unreached[r.NodeID]
 }
 
 // describe also names the voters whose address works on this machine, because that may be the machine's own name.
-func (s DynamicStep) describe(replaced []addressing.Replacement) string {
+func (s DynamicStep) describe(doubtful []addressing.Replacement) string {
 	var voters []string
-	for _, r := range replaced {
-		address := r.Advertised
-		if why := s.failure(r); why != "" {
-			address += " (" + why + ")"
-		}
-		voters = append(voters, addressChange(r.NodeID, address, r.Listed))
+	for _, r := range doubtful {
+		voters = append(voters, addressChange(r, s.failure(r)))
 	}
-	return fmt.Sprintf("a dynamic quorum would look for %s. It stores the advertised addresses, and can lose its "+
-		"leader if they fail. Write the entry of each such voter into its advertised.listeners, as in %s://%s, or into "+
-		"listeners if Kafka's image refuses that setting. Then restart one voter at a time",
-		strings.Join(voters, ", "), s.Listener, replaced[0].Listed)
+	text := fmt.Sprintf("a dynamic quorum would look for %s. It stores the advertised addresses, and can lose its "+
+		"leader if they fail. For each such voter, take the address by which the other nodes list it in "+
+		"controller.quorum.voters. Write that into its advertised.listeners, beside its other listeners, as in %s. "+
+		"Then restart one voter at a time. If Kafka's image refuses that setting, see docs/dynamic-quorum.md",
+		strings.Join(voters, ", "), s.example(doubtful))
+	if slices.ContainsFunc(doubtful, func(r addressing.Replacement) bool { return s.Uncertified[r.NodeID] }) {
+		text += ". If the voters check no host names in certificates, run this command with their settings instead: " +
+			"pass a voter's file with --config, and no --command-config"
+	}
+	return text
 }
 
-func addressChange(id int32, advertised, entry string) string {
-	return fmt.Sprintf("voter %d at %s instead of %s", id, advertised, entry)
+// example returns a listener to advertise. It never uses the leader's own entry, which behind NAT is a private address.
+func (s DynamicStep) example(doubtful []addressing.Replacement) string {
+	for _, r := range doubtful {
+		if r.NodeID != s.LeaderID {
+			return fmt.Sprintf("%s://%s for voter %d", s.Listener, r.Listed, r.NodeID)
+		}
+	}
+	return s.Listener + "://HOST:PORT"
+}
+
+// addressChange says where a dynamic quorum looks for a voter. failure is why that address fails, or "".
+func addressChange(r addressing.Replacement, failure string) string {
+	text := fmt.Sprintf("voter %d at %s", r.NodeID, r.Advertised)
+	if failure != "" {
+		text += " (" + failure + ")"
+	}
+	if !addressing.Same(r.Advertised, r.Listed) {
+		text += " instead of " + r.Listed
+	}
+	return text
 }
 
 // Warning returns the warning for a step without an obstacle. It names the addresses that change, or says how to check
@@ -104,16 +163,13 @@ func addressChange(id int32, advertised, entry string) string {
 func (s DynamicStep) Warning(l features.Level) string {
 	oneWay := l.String() + " cannot be undone: it makes the static quorum dynamic"
 	reach := oneWay + ". The nodes then reach the voters at their advertised addresses"
-	advertised, known := s.Advertised.Get()
-	if !known {
+	if s.Advertised.IsUnknown() {
 		return fmt.Sprintf("%s, which this command cannot see. Each voter needs its own, at which all nodes reach it, "+
 			"such as its entry; to check that, run: %v", reach, s.statusCommand())
 	}
 	var changes []string
-	for _, id := range slices.Sorted(maps.Keys(advertised)) {
-		if !addressing.Same(advertised[id], s.Entries[id]) {
-			changes = append(changes, addressChange(id, advertised[id], s.Entries[id]))
-		}
+	for _, r := range s.Changes() {
+		changes = append(changes, addressChange(r, ""))
 	}
 	if changes == nil {
 		return oneWay
