@@ -24,7 +24,8 @@ type siteWithoutDNS struct {
 	servers  [4]*server
 }
 
-// TestReplacedAddresses requires that each step which would store a machine's name objects, and that its way out works.
+// TestReplacedAddresses requires that each step which would store a machine's name or [::] objects, and that its way
+// out works.
 func TestReplacedAddresses(t *testing.T) {
 	t.Parallel()
 	sweep.Only(t)
@@ -34,20 +35,16 @@ func TestReplacedAddresses(t *testing.T) {
 		s := newSiteWithoutDNS(t, "4.1") // it advertises the machine's name in spite of an entry
 		s.startStatic(t, "4.0")
 		const replaced = `voter 1 at kafka1:9093 .*voter 2 at kafka2:9093 .*voter 3 at kafka3:9093 .*advertised.listeners`
-		for _, through := range []string{s.controllers(), "--bootstrap-server=" + networkIP(4) + ":9092"} {
-			s.upgrade(t, through, "--release-version=4.1").require(t, 0, "kraft.version=1 is left out.*"+replaced)
-			s.upgrade(t, through, "--feature=kraft.version=1").require(t, 1, replaced)
-		}
+		s.requireStepAfterRepair(t, replaced)
+	})
+
+	t.Run("the IPv6 wildcard", func(t *testing.T) {
+		s := newSiteWithoutDNS(t, "4.1")
 		for i := range s.entries {
-			s.advertiseEntry(t, i)
-			s.restart(t, i)
+			s.addLine(t, i, "listeners=CONTROLLER://[::]:9093")
 		}
-		s.requireHealthy(t)
-		s.upgrade(t, s.controllers(), "--feature=kraft.version=1").require(t, 0, "kraft.version was upgraded to 1")
-		for i := range s.nodes {
-			s.removeEntries(t, i)
-		}
-		s.requireSurvival(t)
+		s.startStatic(t, "4.0")
+		s.requireStepAfterRepair(t, `(voter \d at \[[0:]+\]:9093 \(a wildcard address\).*){3}advertised.listeners`)
 	})
 
 	t.Run("the entries are removed", func(t *testing.T) {
@@ -100,6 +97,24 @@ func TestReplacedAddresses(t *testing.T) {
 		s.start(t, 3)
 		s.requireHealthy(t)
 	})
+}
+
+// requireStepAfterRepair requires that the step is refused for a reason, and works once the entries are advertised.
+func (s *siteWithoutDNS) requireStepAfterRepair(t *testing.T, reason string) {
+	for _, through := range []string{s.controllers(), "--bootstrap-server=" + networkIP(4) + ":9092"} {
+		s.upgrade(t, through, "--release-version=4.1").require(t, 0, "kraft.version=1 is left out.*"+reason)
+		s.upgrade(t, through, "--feature=kraft.version=1").require(t, 1, reason)
+	}
+	for i := range s.entries {
+		s.advertiseEntry(t, i)
+		s.restart(t, i)
+	}
+	s.requireHealthy(t)
+	s.upgrade(t, s.controllers(), "--feature=kraft.version=1").require(t, 0, "kraft.version was upgraded to 1")
+	for i := range s.nodes {
+		s.removeEntries(t, i)
+	}
+	s.requireSurvival(t)
 }
 
 func newSiteWithoutDNS(t *testing.T, release string) *siteWithoutDNS {
