@@ -23,8 +23,8 @@ const (
 	wantedDirectory = "the directory that has " + checkpoint.MetadataDir
 )
 
-// compressionOf returns nil unless a stream is compressed. It consumes nothing. wanted is what the caller can read of an
-// extracted archive.
+// compressionOf returns nil unless a stream is compressed. It consumes nothing. wanted is what the caller can read of
+// an extracted archive.
 func compressionOf(in *bufio.Reader, wanted string) *InputError {
 	const longestMagicBytes = 6
 	first, _ := in.Peek(longestMagicBytes) // the caller's own read reports a failure
