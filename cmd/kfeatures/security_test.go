@@ -49,6 +49,9 @@ func TestSecurity(t *testing.T) {
 		scram = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"alice\" " +
 			"password=\"geheim, =;\";\n"
 		any = "ssl.endpoint.identification.algorithm=\n"
+
+		// Without a trust store, the handshake would load all CAs of the machine, which can outlast its timeout.
+		otherCA = "ssl.truststore.location=" + stores + "stores/ca.pem\nssl.truststore.type=PEM\n"
 	)
 	server, named, mutual := serverTLS(t, "server", false), serverTLS(t, "common-name", false),
 		serverTLS(t, "server", true)
@@ -73,9 +76,9 @@ func TestSecurity(t *testing.T) {
 		{"a certificate with nothing but a common name", named, nil, "localhost", ssl + trust, ""},
 		{"a certificate for another name", named, nil, "", ssl + trust, "use a host name that is in the certificate"},
 		{"a certificate for any name", named, nil, "", ssl + trust + any, ""},
-		{"a CA that is not trusted", server, nil, "", ssl,
+		{"a CA that is not trusted", server, nil, "", ssl + otherCA,
 			"add the CA that signed the server's certificate to ssl.truststore.location"},
-		{"a CA that is not trusted, for any name", server, nil, "", ssl + any,
+		{"a CA that is not trusted, for any name", server, nil, "", ssl + otherCA + any,
 			"add the CA that signed the server's certificate to ssl.truststore.location"},
 		{"no certificate of the client", mutual, nil, "", ssl + trust,
 			"the listener requires a client certificate that it trusts: check ssl.keystore.location"},
