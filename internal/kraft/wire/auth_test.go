@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -254,7 +255,7 @@ func TestSASLMatchesKafka(t *testing.T) {
 			want = strings.Replace(want, " responded closed", " closed", 1) // Unlike Kafka, see permits.
 		}
 		t.Run(l.name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := startServer(func(c *ServerConfig) {
 					if l.renews {
 						withSASL(t, c, "SASL_PLAINTEXT", "connections.max.reauth.ms=4000")

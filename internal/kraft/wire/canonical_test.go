@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 
 	"kstorage/internal/security"
 )
@@ -27,7 +28,7 @@ func TestCanonicalNameIsLookedUpOnlyIfNeeded(t *testing.T) {
 		{"SASL_SSL", "alias.test", "localhost", password, 1, true},
 		{"SASL_SSL", "alias.test", "other.test", password, 1, false},
 	} {
-		inBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := startServer(func(c *ServerConfig) { withSASL(t, c, test.protocol) })
 			defer s.stop(t)
 			c, err := security.ReadCommandClient(test.protocol, "sasl.mechanism", settings(t, test.client...))

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kstorage/internal/testing/tier"
@@ -84,13 +85,13 @@ func TestReconnectingBrokersGetThrough(t *testing.T) {
 				t.Errorf("%d attempts below the limit", attempts.Load())
 			}
 		}
-		t.Run(fmt.Sprint(test), func(t *testing.T) { inBubble(t, run) })
+		t.Run(fmt.Sprint(test), func(t *testing.T) { synctest.Test(t, run) })
 	}
 }
 
 // The grace of a step neither lasts, nor lets one address keep the others out.
 func TestAdvancingHandshakesGiveWay(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := NewLimits(40, 0)
 		evicts := func(ip string) bool {
 			c := &connection{net: from{ip: ip}}

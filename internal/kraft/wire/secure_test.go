@@ -90,15 +90,6 @@ func credentials(t testing.TB, protocol string, lines ...string) *security.Clien
 	return c
 }
 
-// inBubble runs a test in a bubble, in which the certificates are valid.
-func inBubble(t *testing.T, test func(t *testing.T)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
-		test(t)
-	})
-}
-
 // client returns a Client of s, which is at 127.0.0.1.
 func (s *testServer) client(c *security.Client) *Client {
 	self := Self{ClientID: "test", InstanceID: instanceA}
@@ -131,7 +122,7 @@ func (l listening) Read(p []byte) (int, error) {
 // TestLargeResponseOverTLS has more than is written at once. Records of TLS have 16 KiB, so that short responses go in
 // one.
 func TestLargeResponseOverTLS(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
 			serveFetch(c)
 			c.Security = secured(t, "SSL")
@@ -262,7 +253,7 @@ func TestBrokenHandshake(t *testing.T) {
 
 // TestSlowHandshake: an unauthenticated client loses its connection, whether it sends nothing or a byte now and then.
 func TestSlowHandshake(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
 			c.Security = secured(t, "SSL")
 			c.IdleTimeout = time.Hour
@@ -324,7 +315,7 @@ func TestPrincipal(t *testing.T) {
 			append(asAlice("PLAIN", "secret"), certificate...)},
 	} {
 		t.Run(tt.protocol+" "+tt.principal, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				var handled []string
 				s := startServer(func(c *ServerConfig) {
 					withSASL(t, c, "PLAINTEXT")
@@ -360,7 +351,7 @@ func TestFailedAuthentication(t *testing.T) {
 		{"SCRAM-SHA-512", "secret", "SASL: UNSUPPORTED_SASL_MECHANISM: the listener supports PLAIN, SCRAM-SHA-256"},
 	} {
 		t.Run(tt.mechanism, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := startServer(func(c *ServerConfig) { withSASL(t, c, "SASL_PLAINTEXT") })
 				c := s.client(credentials(t, "SASL_PLAINTEXT", asAlice(tt.mechanism, tt.password)...))
 				begin := time.Now()
@@ -383,7 +374,7 @@ func TestFailedAuthentication(t *testing.T) {
 }
 
 func TestSASLAtAListenerWithoutIt(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
 			withSASL(t, c, "SASL_PLAINTEXT")
 			c.Security = secured(t, "PLAINTEXT")
@@ -401,7 +392,7 @@ func TestSASLAtAListenerWithoutIt(t *testing.T) {
 
 // TestSessionsAreRenewed between two requests, so that none is lost.
 func TestSessionsAreRenewed(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
 			withSASL(t, c, "SASL_PLAINTEXT", "connections.max.reauth.ms=10000")
 		})
@@ -427,7 +418,7 @@ func TestSessionsAreRenewed(t *testing.T) {
 
 // TestSessionEndsWhileARequestWaits for its turn: it came in time, so it is served.
 func TestSessionEndsWhileARequestWaits(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
 			withSASL(t, c, "SASL_PLAINTEXT", "connections.max.reauth.ms=10000")
 			quick := c.Handler
@@ -454,7 +445,7 @@ func TestSessionEndsWhileARequestWaits(t *testing.T) {
 
 // TestPeersLogWhyTheyAreRefused once for each reason. They take their time, since the core asks again at once.
 func TestPeersLogWhyTheyAreRefused(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		s := startServer(func(c *ServerConfig) { withSASL(t, c, "SASL_PLAINTEXT") })
 		dial := func(context.Context, string) (net.Conn, error) { return s.dial(), nil }
@@ -519,7 +510,7 @@ func TestAuthenticatedClientIsNotEvicted(t *testing.T) {
 
 // TestHandshakesTakeTurns: the clients of another address don't wait for all of an attacker's handshakes.
 func TestHandshakesTakeTurns(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
 			c.Security = secured(t, "SSL")
 			c.Limits = NewLimits(0, 0)
@@ -572,7 +563,7 @@ func TestHandshakesTakeTurns(t *testing.T) {
 
 // TestLongHandshake: a client cannot fill the memory with its part of a handshake.
 func TestLongHandshake(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) { c.Security = secured(t, "SSL") })
 		c := s.dial()
 		go io.Copy(io.Discard, c)

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -148,7 +149,7 @@ func (n *liveNode) responds() error {
 
 func TestSnapshotThatDoesNotFit(t *testing.T) {
 	t.Parallel()
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dir, d := t.TempDir(), &faultyDisk{FS: disk.OS, suffix: ".part"}
 		d.full.Store(true)
 		for restart := range 2 {
@@ -201,7 +202,7 @@ func TestFetchedSnapshotThatDoesNotFit(t *testing.T) {
 
 func TestHangingLog(t *testing.T) {
 	t.Parallel()
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dir, d := t.TempDir(), &faultyDisk{FS: disk.OS, suffix: ".log"}
 		n := startOn(t, dir, d)
 		n.serves("/readyz", http.StatusOK, "")
@@ -219,7 +220,7 @@ func TestHangingLog(t *testing.T) {
 // While the raft loop waits for the disk, the node looks dead. It comes back with the disk.
 func TestHangingQuorumState(t *testing.T) {
 	t.Parallel()
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := &faultyDisk{FS: disk.OS, suffix: "quorum-state.tmp"}
 		end := d.stall()
 		defer end()
@@ -236,7 +237,7 @@ func TestHangingQuorumState(t *testing.T) {
 
 func TestStopWhileTheDiskHangs(t *testing.T) {
 	t.Parallel()
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dir, d := t.TempDir(), &faultyDisk{FS: disk.OS, suffix: "quorum-state.tmp"}
 		end := d.stall()
 		defer time.Sleep(time.Minute) // a process would exit, but a bubble waits for its goroutines
@@ -280,7 +281,7 @@ func TestTruncationsAreLogged(t *testing.T) {
 		}
 	})
 
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		n := startOn(t, dir, disk.OS)
 		n.serves("/readyz", http.StatusOK, "")

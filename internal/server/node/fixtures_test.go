@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -66,13 +64,4 @@ func imageOf(t *testing.T, records ...record.Record) *metadata.Image {
 		}
 	}
 	return image
-}
-
-// onFakeTime runs a test in a synctest bubble, at a date when the certificates of testdata are valid.
-func onFakeTime(t *testing.T, test func(*testing.T)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
-		test(t)
-	})
 }

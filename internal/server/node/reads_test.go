@@ -303,7 +303,7 @@ func (q *slowReadQuorum) expect(what string, ok bool) {
 }
 
 func TestHangingReadOnOnlyVoter(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := startSlowReadQuorum(t, 1, 10*time.Minute)
 		q.retryFor(4 * time.Second)
 		q.expect("no alarm yet", q.isReady() && !q.hasLogged("hangs"))
@@ -322,7 +322,7 @@ func TestHangingReadOnOnlyVoter(t *testing.T) {
 }
 
 func TestHangingReadChangesLeader(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := startSlowReadQuorum(t, 3, 30*time.Second)
 		q.retryFor(14 * time.Second)
 		q.expect("the same leader", q.servesLog())
@@ -334,7 +334,7 @@ func TestHangingReadChangesLeader(t *testing.T) {
 }
 
 func TestHangingReadOfSegment(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := startSlowReadQuorum(t, 3, time.Minute)
 		q.disk.ofSegments.Store(true)
 		for range 4 {
@@ -370,7 +370,7 @@ func (q *slowReadQuorum) writeFor(d time.Duration) {
 }
 
 func TestVoterThatNeedsHangingFileCatchesUp(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := startSlowReadQuorum(t, 3, time.Minute)
 		returning, successor := q.followersOfHangingLeader()
 		q.must(returning.stop())
@@ -385,7 +385,7 @@ func TestVoterThatNeedsHangingFileCatchesUp(t *testing.T) {
 }
 
 func TestHangingReadWithOneVoterDown(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := startSlowReadQuorum(t, 3, time.Minute)
 		down, successor := q.followersOfHangingLeader()
 		q.must(down.stop())
@@ -398,7 +398,7 @@ func TestHangingReadWithOneVoterDown(t *testing.T) {
 }
 
 func TestSlowReadsKeepLeader(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := startSlowReadQuorum(t, 3, 14*time.Second)
 		q.retryFor(time.Minute)
 		q.expect("the same leader", q.servesLog() && q.disk.reads.Load() > 3)
@@ -406,7 +406,7 @@ func TestSlowReadsKeepLeader(t *testing.T) {
 }
 
 func TestStalledClientIsNoHangingRead(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := startSlowReadQuorum(t, 1, 0)
 		request, err := raftrpc.EncodeRequest(
 			&raft.FetchSnapshotRequest{Epoch: q.epoch, SnapshotID: q.snapshot, MaxBytes: 1 << 20}, 1)
@@ -422,7 +422,7 @@ func TestStalledClientIsNoHangingRead(t *testing.T) {
 
 // sendfile reads a snapshot or a segment through its descriptor.
 func TestSendfileCountsAsRead(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := &watchedFS{FS: disk.OS, log: slog.New(slog.DiscardHandler)}
 		path := filepath.Join(t.TempDir(), "file")
 		if err := os.WriteFile(path, nil, 0o600); err != nil {

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -67,7 +68,7 @@ func TestRouteInStaticQuorum(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			onFakeTime(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				network := new(memnet.Network)
 				var voters []*securedController
 				for i, advertised := range test.advertised {
@@ -97,7 +98,7 @@ func TestRouteInStaticQuorum(t *testing.T) {
 // A Kafka broker with an outdated DNS cache fetches at a follower, and resolves the name again only if it reconnects.
 func TestFollowerClosesMisdirectedConnection(t *testing.T) {
 	t.Parallel()
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const entries = "1@127.0.0.1:9093,2@127.0.0.2:9093"
 		network := new(memnet.Network)
 		voters := []*securedController{

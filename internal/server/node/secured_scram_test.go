@@ -10,6 +10,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -113,7 +114,7 @@ func TestSCRAMQuorumGrowsFromStandalone(t *testing.T) {
 	} {
 		t.Run(source, func(t *testing.T) {
 			t.Parallel()
-			onFakeTime(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				pair := newSecuredPair(t, scramCase("node", "secret"))
 				pair[0].format(func(o *format.Options) { o.Standalone = true })
 				pair[1].format(func(o *format.Options) { o.NoInitialControllers, o.Scram = true, nil })
@@ -131,7 +132,7 @@ func TestSCRAMQuorumGrowsFromStandalone(t *testing.T) {
 
 func TestProvisionalSessions(t *testing.T) {
 	t.Parallel()
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		pair := newSecuredPair(t, scramCase("node", "secret"))
 		leader, behind := pair[0], pair[1]
 		leader.format(func(o *format.Options) { o.Standalone = true }, "kept", "deleted", "changed", "deleted-early")

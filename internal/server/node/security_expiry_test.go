@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kstorage/internal/testing/pki"
@@ -23,7 +24,7 @@ func inlineTLS(own, trusted *pki.Certificate) securityCase {
 // A quorum with mutual TLS passes the expiry of what it trusts, and a rolling restart. Each run of a node warns once.
 func TestQuorumOutlivesItsTrustedCertificate(t *testing.T) {
 	for _, selfSigned := range []bool{false, true} {
-		onFakeTime(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			end := time.Now().Add(time.Minute)
 			trusted := pki.Root("ca", pki.Until(end))
 			own := trusted.Issue("node")

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kstorage/format"
@@ -161,7 +162,7 @@ func TestSecuredQuorums(t *testing.T) {
 	})
 	for _, c := range cases {
 		name := strings.ReplaceAll(c.name, ",", "+") // it becomes a part of log.dirs
-		t.Run(name, func(t *testing.T) { onFakeTime(t, c.checkQuorum) })
+		t.Run(name, func(t *testing.T) { synctest.Test(t, c.checkQuorum) })
 	}
 }
 

@@ -97,7 +97,7 @@ func (q *tlsQuorum) checkLogs(text string, want int) {
 }
 
 func TestQuorumWithResignedCA(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := pki.Root("ca")
 		q := startTLSQuorum(t, ca, ca.Issue("node", voterHosts, pki.IssuerAlways))
 		q.replace(q.trust, pki.PEM(pki.Root("ca", pki.WithKey(ca.Key))))
@@ -108,7 +108,7 @@ func TestQuorumWithResignedCA(t *testing.T) {
 }
 
 func TestQuorumWithSharedKeyStore(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := pki.Root("ca")
 		key := func(host string) *pki.Certificate { return ca.Issue(host, pki.Hosts(host)) }
 		startTLSQuorum(t, ca, key("kafka1"), key("kafka2"), key("kafka3")).roll()
@@ -116,7 +116,7 @@ func TestQuorumWithSharedKeyStore(t *testing.T) {
 }
 
 func TestQuorumWithTrustedServerCertificate(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		own := pki.SelfSigned("node", voterHosts, pki.OnlyServer)
 		q := startTLSQuorum(t, own, own)
 		q.roll()
@@ -125,7 +125,7 @@ func TestQuorumWithTrustedServerCertificate(t *testing.T) {
 }
 
 func TestQuorumWithRenewalWithoutSignature(t *testing.T) {
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := pki.Root("ca")
 		q := startTLSQuorum(t, ca, ca.Issue("node", voterHosts))
 		q.replace(q.keys, pki.JKS(ca.Issue("node", voterHosts, pki.OnlyEncipherment)))
@@ -138,7 +138,7 @@ func TestQuorumWithRenewalWithoutSignature(t *testing.T) {
 // The quorum survives one restart, and a store with a key for each role repairs it.
 func TestQuorumWithRenewalWithoutClientAuth(t *testing.T) {
 	for first := range 2 {
-		onFakeTime(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ca := pki.Root("ca")
 			keys := []*pki.Certificate{ca.Issue("node", voterHosts, pki.OnlyServer), ca.Issue("node", pki.OnlyClient)}
 			q := startTLSQuorum(t, ca, ca.Issue("node", voterHosts))

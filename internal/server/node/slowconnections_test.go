@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kstorage/internal/server/node/lifecycle"
@@ -24,7 +25,7 @@ func (c heldConn) Write(p []byte) (int, error) {
 // Two voters elect a leader and register, although each new connection takes longer than any request may.
 func TestSlowConnections(t *testing.T) {
 	t.Parallel()
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		pair := newSecuredPair(t, securityCase{protocol: "PLAINTEXT"})
 		dial := func(ctx context.Context, address string) (net.Conn, error) {
 			conn, err := pair[0].network.Dial(ctx, address)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -176,7 +177,7 @@ func (q *isolableQuorum) stall(c *securedController, r raft.Request) (resume fun
 // A deposed leader must not finish a response with the bytes that have overwritten its uncommitted batches.
 func TestTruncationDisconnectsStalledClient(t *testing.T) {
 	t.Parallel()
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := startIsolableQuorum(t, 3)
 		old := q.leader()
 		committed := old.views.Load()
@@ -203,7 +204,7 @@ func TestTruncationDisconnectsStalledClient(t *testing.T) {
 // A deleted file takes space as long as it is open, so a client has only one to three minutes to finish.
 func TestStalledClientLosesDeletedSnapshot(t *testing.T) {
 	t.Parallel()
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := startIsolableQuorum(t, 1, snapshotAfterQuotas, "metadata.max.retention.ms=1")
 		leader := q.leader()
 		path, request := q.largeSnapshot(leader)
@@ -232,7 +233,7 @@ func TestStalledClientLosesDeletedSnapshot(t *testing.T) {
 // Commits wait for the voters, so only the responses to brokers shrink under load.
 func TestStalledClientsDoNotSlowVoters(t *testing.T) {
 	t.Parallel()
-	onFakeTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := startIsolableQuorum(t, 2, snapshotAfterQuotas)
 		leader := q.leader()
 		path, request := q.largeSnapshot(leader)

@@ -1,16 +1,20 @@
 #!/bin/sh
-# Makes the stores of this directory with OpenSSL 3 and the keytool of Java 17. Every password is changeit.
+# Makes the stores of this directory with OpenSSL 3, faketime and the keytool of Java 17. Every password is changeit.
+# The certificates are valid from 1999 to 2127.
 set -e
 cd "$(dirname "$0")"
 t=$(mktemp -d)
 trap 'rm -r "$t"' EXIT
 rm -f ./*.pem ./*.jks ./*.jceks ./*.p12
 
+# The clock of testing/synctest starts in 2000, and OpenSSL 3.0 has no option for the first day.
+backdated() { TZ=UTC faketime -f '1999-01-01 00:00:00' "$@" -days 47000; }
+
 ec='ec -pkeyopt ec_paramgen_curve:P-256'
 node='-addext subjectAltName=DNS:localhost -addext basicConstraints=CA:FALSE'
 certify() { # NAME OPTION...
   name=$1 && shift
-  openssl req -x509 -nodes -days 36500 -subj "/CN=$name" -keyout "$t/$name.key" -out "$t/$name" -newkey "$@"
+  backdated openssl req -x509 -nodes -subj "/CN=$name" -keyout "$t/$name.key" -out "$t/$name" -newkey "$@"
 }
 certify ca $ec
 certify other $ec
