@@ -28,7 +28,7 @@ func TestImageGivesEachMinimumToItsResource(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s := surveyor{view: &health.View{Nodes: map[int32]*health.Node{}}}
+	s := surveyor{cluster: &Cluster{}, view: &health.View{Nodes: map[int32]*health.Node{}}}
 	s.addImage(Node{cluster: clusterOf(1)}, image)
 	for name, test := range map[string]struct {
 		got  evidence.Value[int]
