@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -51,20 +52,24 @@ func (e *Elections) Survey(ctx context.Context, lost election.Lost) (*election.O
 	settleUntil := e.restartTimeout()
 	survey := Survey{Doing: "find the offline partitions", Partitions: true, Logs: true, Settings: true, AsksBrokers: true}
 	var restarts health.Restarts
+	unchecked := "" // why the wait goes on after settleUntil
 	survey.Pending = func(v *health.View) string {
-		if time.Now().After(settleUntil) {
-			return ""
-		}
+		// Before the command reports that each partition has a leader, no leader may be a process that has crashed.
 		restarting := restarts.Pending(v, time.Now())
 		if len(v.Offline) > 0 {
-			return unsettled(v, lost)
+			restarting = ""
 		}
-		// Before the command reports that each partition has a leader, no leader may be a process that has crashed.
+		if time.Now().After(settleUntil) {
+			unchecked = restarting
+			return restarting
+		}
 		return cmp.Or(unsettled(v, lost), restarting)
 	}
 	v, leaderless, err := survey.Run(ctx, e.cluster)
 	e.mayStartBroker = leaderless || (v != nil && mayStartBroker(v))
-	if err != nil {
+	// Behind a firewall, the ports of healthy brokers are closed too. So a timeout in that wait is only worth a warning.
+	onlyUnchecked := unchecked != "" && v != nil && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
+	if err != nil && !onlyUnchecked {
 		return nil, err
 	}
 	if split := v.Split(); split != nil {
@@ -75,7 +80,9 @@ func (e *Elections) Survey(ctx context.Context, lost election.Lost) (*election.O
 	}
 	e.watch = v.Watch
 	e.surveyed = v
-	return e.cluster.outageIn(ctx, v), nil
+	outage := e.cluster.outageIn(ctx, v)
+	outage.Unchecked = unchecked
+	return outage, nil
 }
 
 // unsettled returns why the plan for a view may be another one in a few seconds, or "".

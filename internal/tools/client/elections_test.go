@@ -76,18 +76,56 @@ func TestControllerDoesNotPassForItsBroker(t *testing.T) {
 // The brokers fetch, as they do early in a start after a crash. Only the end of their old sessions would show that.
 func TestSurveyOutlastsSessionsOfBrokersWithClosedPorts(t *testing.T) {
 	const sessionTimeout = 9 * time.Second
-	for _, closed := range []bool{false, true} {
+	for _, c := range []struct {
+		name       string
+		closed     bool
+		timeout    time.Duration
+		leaderless time.Duration // at the beginning
+		outlasts   bool
+		warns      bool
+	}{
+		{name: "open ports", timeout: time.Minute},
+		{name: "open ports and a short timeout", timeout: 5 * time.Second},
+		{name: "default timeout", closed: true, timeout: time.Minute, outlasts: true},
+		{name: "advised timeout", closed: true, timeout: 20 * time.Second, outlasts: true},
+		{name: "late controller", closed: true, timeout: time.Minute, leaderless: 25 * time.Second, outlasts: true},
+		{name: "very late controller", closed: true, timeout: time.Minute, leaderless: 53 * time.Second, warns: true},
+		{name: "script behind a firewall", closed: true, timeout: 5 * time.Second, warns: true},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(t)
 			nodes := m.network()
-			if closed {
+			if c.closed {
 				nodes = network{"c1:1": nodes["c1:1"]}
 			}
-			start := time.Now()
-			_, err := m.client(nodes, "c1:1").Elections().Survey(t.Context(), election.Lost{})
-			if waited := time.Since(start); err != nil || (waited > sessionTimeout) != closed {
-				t.Errorf("closed ports: %v; after %v: %v", closed, waited, err)
+			m.leadsAt = time.Now().Add(c.leaderless)
+			cluster := m.client(nodes, "c1:1")
+			cluster.options.Settings.Timeout = c.timeout
+			result, err := election.Run(t.Context(), cluster.Elections(), election.Lost{}, "", nil)
+			if err != nil || !result.Done() {
+				t.Fatalf("%s: %+v, %v", c.name, result, err)
+			}
+			waited := time.Since(m.leadsAt)
+			if (waited > sessionTimeout) != c.outlasts || (result.Risks != nil) != c.warns {
+				t.Errorf("%s: after %v: %q", c.name, waited, result.Risks)
 			}
 		})
 	}
+}
+
+// Broker 4 leads, and stays unreachable beside brokers that respond.
+func TestFailedLeaderGetsOnlyAThirdOfTheTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		nodes := m.network()
+		delete(nodes, "b4:1")
+		cluster := m.client(nodes, "c1:1")
+		cluster.options.Settings.Timeout = time.Minute
+		start := time.Now()
+		outage, err := cluster.Elections().Survey(t.Context(), election.Lost{})
+		waited := time.Since(start)
+		if err != nil || len(outage.FailedLeaders) != 1 || waited < 20*time.Second || waited > 25*time.Second {
+			t.Errorf("after %v: %+v, %v", waited, outage, err)
+		}
+	})
 }

@@ -32,6 +32,7 @@ type model struct {
 	staleFetches bool    // they fetch the log, but do not apply it
 	shuttingDown int32
 	joinsAt      time.Time // if set, controller 3 is an observer with auto-join until then
+	leadsAt      time.Time // if set, the quorum has no leader until then
 
 	migration   []int8  // the states in the ZkMigrationStateRecords
 	onZooKeeper []int32 // brokers that use ZooKeeper
@@ -128,6 +129,9 @@ func (m *model) respond(id int32, request kmsg.Request) (kmsg.Response, error) {
 	case *kmsg.DescribeClusterRequest:
 		return m.describeCluster(id), nil
 	case *kmsg.DescribeQuorumRequest:
+		if time.Now().Before(m.leadsAt) {
+			return quorumOf(-1, kerr.NotLeaderForPartition.Code), nil
+		}
 		if id == 2 || id == 3 {
 			return quorumOf(1, kerr.NotLeaderForPartition.Code), nil
 		}

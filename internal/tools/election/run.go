@@ -21,6 +21,8 @@ type Outage struct {
 	VotersUp   []int32
 	// FailedLeaders describes each broker that has failed, but leads partitions until it is fenced.
 	FailedLeaders []string
+	// Unchecked says why a leader may have crashed unnoticed, if the timeout was too short to find that out.
+	Unchecked string
 	// Unclean has the setting of each topic in which a replica is out of sync, if any partition is offline.
 	Unclean map[string]Unclean
 	Admin   shell.Target // the options that name the cluster for Kafka's tools

@@ -14,6 +14,10 @@ func (p Plan) Warnings(o *Outage, lost Lost) (warnings []string) {
 		warnings = append(warnings, finding+", so more partitions may go offline: run this command again in a few "+
 			"seconds, and stop that broker if it stays so")
 	}
+	if o.Unchecked != "" {
+		warnings = append(warnings, "the brokers could not be checked within the timeout, so partitions may still go "+
+			"offline: "+o.Unchecked)
+	}
 	awaitsRepair := slices.ContainsFunc(p, func(d Decision) bool { return len(d.BrokersIn(Failed)) > 0 })
 	if len(o.Starting) > 0 || len(without(o.Down, lost.brokers)) > 0 || awaitsRepair {
 		warnings = append(warnings, StartWarning)
