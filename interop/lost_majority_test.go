@@ -243,6 +243,7 @@ func (c *outage) follow(t *testing.T, text, command string) {
 	switch {
 	case strings.HasPrefix(text, "Start node 1"):
 		c.start(t, c.engine, n)
+	case strings.Contains(text, "restarted during the outage"): // none has
 	case strings.HasPrefix(text, "Restart broker"): // they lack a last record, but no replica has moved
 	case strings.HasPrefix(text, "Start the other brokers"): // they run, but recover awaits no call of a copied one
 	case strings.HasPrefix(text, "Leave node"): // the next command waits for it

@@ -4,6 +4,7 @@ package interop
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -20,7 +21,9 @@ func TestRecoveryAfterPowerCut(t *testing.T) {
 			run(t)
 		})
 	}
-	t.Run("separate", func(t *testing.T) { separateNodes(t, ofKstorage).recoverSeparate() })
+	t.Run("started at boot", func(t *testing.T) { separateNodes(t, ofKstorage).recoverAfterBoot() })
+	inSweep("started at boot under Kafka", func(t *testing.T) { separateNodes(t, ofKafka).recoverAfterBoot() })
+	inSweep("separate", func(t *testing.T) { separateNodes(t, ofKstorage).recoverSeparate() })
 	inSweep("separate under Kafka", func(t *testing.T) { separateNodes(t, ofKafka).recoverSeparate() })
 	inSweep("combined", func(t *testing.T) { recoveredCombinedNode(t).followSteps() })
 	inSweep("combined without its broker", func(t *testing.T) { // as docs/disaster-recovery.md advises
@@ -62,6 +65,28 @@ func (c *powerCut) recoverSeparate() {
 	c.bootAll()
 	c.cutPower(4)
 	c.recover(from(c.cluster.brokers...)...)
+	c.followSteps()
+}
+
+// recoverAfterBoot lets the brokers start by themselves, as under systemd or Kubernetes.
+func (c *powerCut) recoverAfterBoot() {
+	c.bootAll()
+	c.cutPower(4)
+	for _, n := range c.cluster.brokers {
+		changeSettings(c.t, n, "initial.broker.registration.timeout.ms=3600000") // in place of further restarts
+		c.cluster.servers[n.id] = ofKafka.start(c.t, n)
+	}
+	for _, n := range c.cluster.brokers {
+		c.cluster.servers[n.id].wait(c.t, "Waiting for the controller to acknowledge")
+	}
+	var copies []string
+	plan := byKstorage.run(c.t, c.survivor(), "recover")
+	if refusal := regexp.MustCompile(`broker \d has newer metadata`).FindString(plan.stderr); refusal != "" {
+		copies = from(c.broker(brokersIn(refusal)[0]))
+		plan = byKstorage.run(c.t, c.survivor(), "recover", copies...)
+	}
+	plan.require(c.t, 0, "have restarted during the outage")
+	c.recover(copies...)
 	c.followSteps()
 }
 

@@ -62,6 +62,12 @@ func (c *powerCut) takeRecoveryStep(index int) {
 	c.t.Logf("step: %s", s.text)
 	begins := func(words string) bool { return strings.HasPrefix(s.text, words) }
 	switch {
+	case strings.Contains(s.text, "restarted during the outage"):
+		for _, id := range brokersIn(s.text) {
+			if !c.cluster.servers[id].Ended() {
+				c.stop(id)
+			}
+		}
 	case begins("Start node"):
 		c.startController(s.node)
 	case begins("Restart broker"): // only if it runs, and no step has started one yet

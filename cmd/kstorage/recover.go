@@ -61,9 +61,12 @@ func (s *session) recoverCommand() *urfave.Command {
 				Usage: "Wait up to this `DURATION` for a running broker to report how much metadata it has. " +
 					"Default: 5m."}),
 		),
-		Description: `Run the command on a controller that is stopped, and leave the brokers running. The
-command listens at the controller's address, where the brokers report how much metadata they have. If a broker
-has more than the controller, the command refuses and names that broker. Otherwise it makes the controller the
+		Description: `Run the command on a controller that is stopped, and leave the brokers running, unless they
+have lost power. In that case, stop them, and pass their metadata with --from, because the order of their starts
+decides which records survive.
+
+The command listens at the controller's address, where the brokers report how much metadata they have. If a
+broker has more than the controller, the command refuses and names that broker. Otherwise it makes the controller the
 only voter, and prints the steps that bring back the other nodes.
 
 A recovery adds a snapshot to the metadata directory, keeps the old log in a directory beside it, and formats
@@ -88,6 +91,8 @@ type recoverResult struct {
 	Topics     int                 `json:"topics"`
 	Partitions int                 `json:"partitions"`
 	Offline    []string            `json:"offline"`   // the partitions that have no leader once the node runs
+	Restarted  []int32             `json:"restarted"` // the brokers that must stop before the node starts
+	Strays     []string            `json:"strays"`    // the node's partitions that the recovered metadata lacks
 	Unchecked  []int32             `json:"unchecked"` // voters that only --stopped or --lost has declared stopped
 	Heard      []recovery.Position `json:"heard"`
 	Formatted  []string            `json:"formatted"` // the directories that the recovery formats
@@ -153,6 +158,8 @@ func (s *session) recover(ctx context.Context, o *recoverOptions) error {
 		Topics:     r.Topics,
 		Partitions: r.Partitions,
 		Offline:    cli.NotNull(r.Offline),
+		Restarted:  cli.NotNull(r.Restarted),
+		Strays:     cli.NotNull(r.Strays),
 		Unchecked:  cli.NotNull(r.Unchecked),
 		Heard:      r.Heard,
 		Formatted:  cli.NotNull(r.Formatted),

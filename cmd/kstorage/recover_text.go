@@ -12,11 +12,11 @@ import (
 // recoverText is the result of recover. piped is set if a copy has come from stdin.
 func recoverText(r *recovery.Result, self int32, piped bool) string {
 	if r.Recovered {
-		text := fmt.Sprintf("Nothing to recover: node %d is the only voter already. Start it.\n", self)
-		if len(r.Steps) > 1 {
-			text += "\n" + stepsText(r.Steps)
+		text := fmt.Sprintf("Nothing to recover: node %d is the only voter already.", self)
+		if len(r.Steps) > 1 { // the start may not be the first one
+			return text + " Start it as these steps say.\n\n" + stepsText(r.Steps)
 		}
-		return text
+		return text + " Start it.\n"
 	}
 	text := planText(r, self) + "\n"
 	switch {
@@ -87,6 +87,17 @@ func offlineText(r *recovery.Result, self int32) string {
 	if len(r.Missing) > 0 {
 		fmt.Fprintf(&b, "Node %d lacks its replicas of %s. They count as lost, so check that its disks are mounted.\n",
 			self, problem.Abbreviate(r.Missing, shownPartitions))
+	}
+	if len(r.Strays) > 0 {
+		fmt.Fprintf(&b, "Node %d has partitions that this metadata lacks, and Kafka will give them up: %s.\n"+
+			"Unless their topics were deleted, recover from a newer copy of the metadata, with --from.\n",
+			self, problem.Abbreviate(r.Strays, shownPartitions))
+	}
+	if len(r.Restarted) > 0 {
+		fmt.Fprintf(&b, problem.ForCount(r.Restarted,
+			"Broker %s has restarted during the outage, and may have lost records. Stop it",
+			"Brokers %s have restarted during the outage, and may have lost records. Stop them"), problem.IDs(r.Restarted))
+		fmt.Fprintf(&b, " after you confirm this plan,\nand before node %d starts.\n", self)
 	}
 	if len(r.Offline) > 0 {
 		fmt.Fprintf(&b, "After the start of node %d, %s will be offline: %s.\n",

@@ -80,6 +80,9 @@ func (d *drill) strike(p *producer) survivingRecords {
 		d.note("%s has %d records", m.name(), len(kept.onDisk[m]))
 	}
 	for _, m := range survivors {
+		if m.service == nil {
+			d.restarted = append(d.restarted, m)
+		}
 		m.start()
 	}
 	if d.lostTails && !d.losesQuorum() {

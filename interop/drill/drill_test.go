@@ -53,6 +53,7 @@ type drill struct {
 	began      time.Time
 	transcript io.Writer
 	machines   []*machine // the node with the id n runs on machines[n-1]
+	restarted  []*machine // they have crashed in the accident, and started at boot
 
 	electWasInterrupted bool // so the replicas may have another order
 }

@@ -103,6 +103,12 @@ func (o *operator) followStep(survivor *machine, text, command string) {
 		m = o.machinesIn(node)[0]
 	}
 	switch {
+	case strings.Contains(text, "restarted during the outage"):
+		for _, broker := range o.machinesIn(text) {
+			if slices.Contains(o.restarted, broker) {
+				broker.stop(o.stopLimit(false))
+			}
+		}
 	case strings.HasPrefix(text, "Start node"), strings.HasPrefix(text, "Leave node"):
 		o.launch(m)
 	case strings.HasPrefix(text, "Restart broker"):

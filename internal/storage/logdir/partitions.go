@@ -3,9 +3,15 @@ package logdir
 import (
 	"io/fs"
 	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/google/uuid"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/kafkaid"
 )
 
 // partitionName is the name of a directory with data of a topic: topic-0, and topic-0.ID-delete, -future, -stray.
@@ -40,4 +46,29 @@ func PartitionsAmong(fsys disk.FS, dir string, entries []fs.DirEntry) []string {
 		}
 	}
 	return names
+}
+
+// ParsePartition splits a name such as orders-0. It reports false for a directory that Kafka has marked with a suffix.
+func ParsePartition(name string) (topic string, partition int32, ok bool) {
+	dash := strings.LastIndex(name, "-")
+	number, err := strconv.ParseInt(name[dash+1:], 10, 32)
+	if dash < 0 || err != nil {
+		return "", 0, false
+	}
+	return name[:dash], int32(number), true
+}
+
+// TopicID reads the topic id in the directory of a partition.
+func TopicID(fsys disk.FS, partitionDir string) evidence.Value[uuid.UUID] {
+	file := disk.Join(partitionDir, partitionFile)
+	content, err := fsys.ReadFile(file)
+	if err != nil {
+		return evidence.Missing[uuid.UUID]("%v", err)
+	}
+	_, text, _ := strings.Cut(string(content), "topic_id:")
+	id, err := kafkaid.Parse(strings.TrimSpace(text))
+	if err != nil {
+		return evidence.Missing[uuid.UUID]("%s: %v", file, err)
+	}
+	return evidence.Of(id)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -169,14 +168,13 @@ func (t traces) registeredID() uuid.UUID {
 
 // partitionNamed returns the partition whose replicas have a directory of this name.
 func partitionNamed(image *metadata.Image, name string) (p metadata.Partition, known bool) {
-	dash := strings.LastIndex(name, "-")
-	index, err := strconv.ParseInt(name[dash+1:], 10, 32)
-	if dash < 0 || err != nil {
+	topicName, index, ok := logdir.ParsePartition(name)
+	if !ok {
 		return metadata.Partition{}, false
 	}
-	topic, known := image.TopicByName(name[:dash])
+	topic, known := image.TopicByName(topicName)
 	if !known {
 		return metadata.Partition{}, false
 	}
-	return image.Partition(topic.ID, int32(index))
+	return image.Partition(topic.ID, index)
 }

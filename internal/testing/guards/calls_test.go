@@ -76,10 +76,18 @@ func (w *world) callOf(from, to *node) raft.Request {
 	case !from.isAmong(voters) && slices.Contains(from.list, to.id) && to.host == hostOf(to.id):
 		return &raft.FetchRequest{
 			ClusterID: &clusterID, Replica: from.key(), MaxBytes: 1 << 20, Epoch: from.metadata().epoch,
-			FetchOffset: last.end, LastFetchedEpoch: last.epoch, HighWatermark: raft.NoHighWatermark,
+			FetchOffset: last.end, LastFetchedEpoch: last.epoch, HighWatermark: from.highWatermark(),
 		}
 	}
 	return nil
+}
+
+// highWatermark is the one that a node sends in its Fetch.
+func (n *node) highWatermark() raft.Offset {
+	if !n.hasHadLeader {
+		return raft.Unknown
+	}
+	return n.applied.end
 }
 
 // callListeners sends these requests to the listeners of the shipping code. As in Kafka, the connections stay open.

@@ -92,6 +92,7 @@ type process struct {
 	leader         *leadership // that it follows or has
 	applied        *batch      // the last one
 	brokerEpoch    int64
+	hasHadLeader   bool            // so it knows a high watermark
 	loadsLogs      bool            // its broker stays fenced meanwhile
 	onlyController bool            // a combined node runs without its broker role
 	serves         bool            // its broker listener is open

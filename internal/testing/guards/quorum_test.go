@@ -290,6 +290,7 @@ func (w *world) fetch() {
 	for _, n := range w.runningNodes() {
 		if n.isCurrent() {
 			n.applied = n.leader.committed.last()
+			n.hasHadLeader = true
 		}
 	}
 }

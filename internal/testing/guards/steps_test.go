@@ -18,9 +18,10 @@ type printedStep struct {
 }
 
 var (
-	printedSubject = regexp.MustCompile(`node (\d+)`)
-	printedHeld    = regexp.MustCompile(`the service is stopped on nodes? (\d+(?:,\d+)*)`)
-	printedSteps   []printedStep
+	printedSubject   = regexp.MustCompile(`node (\d+)`)
+	printedHeld      = regexp.MustCompile(`the service is stopped on nodes? (\d+(?:,\d+)*)`)
+	printedRestarted = regexp.MustCompile(`^Stop (?:broker|each of the brokers) (\d+(?:,\d+)*)`)
+	printedSteps     []printedStep
 )
 
 func init() { // some steps refer to the table
@@ -32,6 +33,7 @@ func init() { // some steps refer to the table
 		onSubject(`^(If its service|Check that its disks) .*--accept-lost-replicas$`,
 			func(_ *world, n *node) { n.acceptLoss() }),
 		onSubject(`still waits.*--accept-lost-replicas$`, (*world).acceptIfWaiting),
+		{printedRestarted, (*world).stopRestarted},
 		onSubject(`^Start node \d+, and`, (*world).startRecovered),
 		{regexp.MustCompile(`^Wait until it leads`), (*world).awaitRecovered},
 		onSubject(`^Restart broker`, nothing), // a broker of the model forgets no replica
@@ -110,6 +112,14 @@ func (w *world) acceptIfWaiting(n *node) {
 	if n.power == stopped {
 		n.acceptLoss()
 		w.bootNodes(n)
+	}
+}
+
+func (w *world) stopRestarted(_ *node, step recovery.Step) {
+	for _, id := range printedIDs(printedRestarted, step.Text) {
+		if n := w.node(id); !n.hasHadLeader {
+			w.stopNode(n, true)
+		}
 	}
 }
 

@@ -24,6 +24,10 @@ type Call struct {
 	// These come with LogEnd.
 	Epoch       raft.Epoch // the highest one that the sender knows
 	DirectoryID uuid.UUID  // of the sender's metadata directory; uuid.Nil in an old version of Fetch
+
+	// Restarted is set if a Fetch says that its sender knows no high watermark, so it has had no leader since its start.
+	// The Fetch of Kafka before 4.1 does not have that field.
+	Restarted bool
 }
 
 // Sender names the sender, in the same way for each of its connections.
@@ -89,6 +93,7 @@ func (c *Call) setFetch(q *kmsg.FetchRequest) {
 	c.LogEnd = evidence.Of(raft.EpochEnd{Epoch: fetch.LastFetchedEpoch, EndOffset: fetch.FetchOffset})
 	c.Epoch = fetch.Epoch
 	c.DirectoryID = fetch.Replica.DirectoryID
+	c.Restarted = fetch.HighWatermark == raft.Unknown
 }
 
 func (c *Call) setCluster(id *string) {

@@ -283,8 +283,10 @@ func explainRunning(ids []int32, o Options) (where, fix string) {
 // fixSilent returns the fix for silent brokers that are not known to run.
 func fixSilent(ids []int32, o Options) string {
 	say := func(one, many string) string { return problem.ForCount(ids, one, many) }
-	return say("if it can run, start it", "if they can run, start them") +
-		" or repair the network, and run this command again\n" +
+	return say("if it is starting or unreachable", "if they are starting or unreachable") +
+		", wait or repair the network, and run this command again\n" +
+		say("if it has crashed or lost power, do not start it", "if they have crashed or lost power, do not start them") +
+		" yet: the order of the starts decides which records survive\n" +
 		say("if its disks can be read, ", "if their disks can be read, ") + fixCopy(ids) + "\n" +
 		say("only if all its disks are lost: ", "only if all their disks are lost: ") + o.lostDisksOption(ids...) + "\n" +
 		say("only if its metadata log is lost, but it may still have partitions: ",

@@ -49,10 +49,11 @@ func compareCallers(a, b Caller) int {
 // the same node id.
 type Fetcher struct {
 	Caller
-	End      raft.EpochEnd // the furthest position that it has sent
-	Epoch    raft.Epoch    // the highest epoch that it knows of
-	Steady   bool          // its last position was the same for steadyTime
-	Advanced bool          // its log has grown between two calls
+	End       raft.EpochEnd // the furthest position that it has sent
+	Epoch     raft.Epoch    // the highest epoch that it knows of
+	Steady    bool          // its last position was the same for steadyTime
+	Advanced  bool          // its log has grown between two calls
+	Restarted bool          // one of its calls came from a process that has started during the outage
 
 	directoryID uuid.UUID
 	last        raft.EpochEnd // the position in its latest call
@@ -89,6 +90,7 @@ func (h *Hearing) add(call listener.Call, clusterID string, now time.Time) {
 	case isFetch:
 		f := h.fetcher(caller, call.DirectoryID, end, now)
 		f.add(end, call.Epoch, now)
+		f.Restarted = f.Restarted || call.Restarted
 	}
 }
 

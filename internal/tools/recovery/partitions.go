@@ -40,44 +40,6 @@ func readCleanShutdown(conf *config.Config) evidence.Value[int64] {
 	return evidence.Of(epochs[0])
 }
 
-// listReplicas returns the names of the partitions in a node's data directories. An unreadable directory counts as one
-// without replicas.
-func listReplicas(conf *config.Config) map[string]bool {
-	names := map[string]bool{}
-	for _, dir := range conf.LogDirs {
-		partitions, _ := logdir.Partitions(disk.OS, dir)
-		for _, name := range partitions {
-			names[name] = true
-		}
-	}
-	return names
-}
-
-type partitionID struct {
-	topic uuid.UUID
-	id    int32
-}
-
-// missingReplicas returns the names of the replicas that this node lacks, although it has others. It leaves out the
-// partitions that have no other replica to protect.
-func (o Options) missingReplicas(image *metadata.Image) map[partitionID]string {
-	if !o.IsBroker || len(o.OwnReplicas) == 0 {
-		return nil
-	}
-	missing := map[partitionID]string{}
-	for topic := range image.AllTopics() {
-		for p := range image.Partitions(topic.ID) {
-			if !p.Replicas.Contains(o.self()) || p.Replicas.Len() == 1 || p.NeverLed() {
-				continue
-			}
-			if name := fmt.Sprintf("%s-%d", topic.Name, p.ID); !o.OwnReplicas[name] {
-				missing[partitionID{topic.ID, p.ID}] = name
-			}
-		}
-	}
-	return missing
-}
-
 // withoutLosses returns the image of the recovery. missing has the replicas that the node self lacks.
 func (p *Plan) withoutLosses(image *metadata.Image, self int32, missing map[partitionID]string) *metadata.Image {
 	// Unless they are fenced, the lost brokers would lead partitions until their sessions expire.
@@ -123,6 +85,17 @@ func offlineAfterStart(image *metadata.Image, o Options) (names []string) {
 		}
 	}
 	return names
+}
+
+// stopRestartedStep comes before the start of the controller. It leaves the condition to the operator, because a
+// silent broker may also have run all the time, or be stopped already.
+func (r roster) stopRestartedStep() Step {
+	stop := problem.ForCount(r.silent, "Stop broker %s if it has", "Stop each of the brokers %s that has")
+	return Step{
+		NodeID: r.silent[0],
+		Text: fmt.Sprintf(stop, problem.IDs(r.silent)) + " restarted during the outage, and keep it stopped until a " +
+			"later step starts it. Otherwise a replica that has lost its newest records could become a leader.",
+	}
 }
 
 // electionSteps gives the partitions with a surviving replica a leader. These steps come before a silent or an empty

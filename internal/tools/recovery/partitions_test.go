@@ -86,7 +86,7 @@ func TestSurvivorDoesNotLeadWhatItLacks(t *testing.T) {
 	d := crashdisk.New()
 	o := optionsOf(4)
 	o.IsBroker = true
-	o.OwnReplicas = map[string]bool{"t8-0": true}
+	o.OwnReplicas = Replicas{"t8-0": {}}
 	o.Lost = []int32{5}
 	p := mustPlan(t, d, o, bootstrapped(t).topic(8).store(d, 4))
 	lost := []string{"t7-0"}

@@ -33,7 +33,7 @@ type Options struct {
 	Arguments        shell.Target      // the options that give a command the node's configuration
 	IsBroker         bool              // it is a combined node
 	BrokerListener   string            // its inter.broker.listener.name, or ""
-	OwnReplicas      map[string]bool   // the partitions in its data directories
+	OwnReplicas      Replicas          // in its data directories
 
 	From       []string // the values of --from
 	ClusterIDs []string // each must be "", or the cluster id of the furthest copy
@@ -131,6 +131,8 @@ type Plan struct {
 	Lost       []int32  // the brokers that the recovery fences
 	LostDisks  []int32  // those of them that no election prefers any more
 	Missing    []string // the replicas that the node has lost, if it still has others
+	Strays     []string // the partitions that the node has, and the recovered metadata lacks
+	Restarted  []int32  // the brokers that have started during the outage, and must stop before the node starts
 	Offline    []string // the partitions that have no leader once the node runs
 	Unheard    []int32  // only if Recovered: brokers that may have newer metadata
 	Steps      []Step   // what is left to do afterwards
@@ -162,6 +164,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	}
 	p.Lost = registered(o.declaredLost(), from.Image)
 	p.LostDisks = o.lostDisks(from.Image)
+	p.Restarted = s.restartedBrokers(o)
 	epoch, err := s.recoveryEpoch(o)
 	if err != nil {
 		return nil, err
@@ -175,6 +178,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	}
 	missing := o.missingReplicas(from.Image)
 	p.Missing = slices.Sorted(maps.Values(missing))
+	p.Strays = o.strayReplicas(from.Image)
 	p.image = p.withoutLosses(from.Image, o.self(), missing)
 	p.Topics, p.Partitions = p.image.Topics()
 	p.Offline = offlineAfterStart(p.image, o)

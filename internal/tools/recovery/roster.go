@@ -10,7 +10,7 @@ import (
 
 // roster sorts the Kafka brokers for the steps after a recovery, and says which nodes the printed commands ask.
 type roster struct {
-	running []int32 // they have called, or a step before the elections starts their nodes
+	running []int32 // they have called and need not stop, or a step before the elections starts their nodes
 	silent  []int32 // the others that are not declared lost, even with a copy; they may run, or have crashed
 
 	lostDisks election.Lost
@@ -24,7 +24,7 @@ type roster struct {
 // roster takes the recovered metadata, and the voters that return before the elections.
 func (s *Survey) roster(o Options, image *metadata.Image, withDisk []peer) roster {
 	r := roster{cluster: o.Arguments}
-	callers := s.callingBrokers(o)
+	callers := s.brokersLeftRunning(o)
 	runsFromStart := func(id int32) bool { return slices.Contains(callers, id) || (id == o.self() && o.IsBroker) }
 	for _, b := range image.Brokers() {
 		returnsAsVoter := slices.ContainsFunc(withDisk, func(p peer) bool { return p.nodeID == b.ID })
@@ -54,16 +54,33 @@ func (s *Survey) controllersServeTools() bool {
 	return s.furthest().Image.MetadataVersion().SupportsControllerRegistration()
 }
 
-// callingBrokers returns the other brokers that have called, and are not declared lost. The result is never nil. An
-// open port does not count, because a proxy may accept connections for a stopped broker.
-func (s *Survey) callingBrokers(o Options) []int32 {
+// brokersLeftRunning returns the other brokers that have called, are not declared lost, and need not stop. The result
+// is never nil. An open port does not count, because a proxy may accept connections for a stopped broker.
+func (s *Survey) brokersLeftRunning(o Options) []int32 {
 	callers := fetcherIDs(o, func(Fetcher) bool { return true })
 	if earlier, _ := o.earlier.Get(); earlier.Running != nil { // a repeated run does not wait for the calls
 		callers = earlier.Running
 	}
+	restarted := s.restartedBrokers(o)
 	ids := []int32{}
 	for _, b := range s.otherBrokers(o) {
-		if slices.Contains(callers, b.ID) && !o.declaresLost(b.ID) {
+		if slices.Contains(callers, b.ID) && !o.declaresLost(b.ID) && !slices.Contains(restarted, b.ID) {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
+// restartedBrokers returns the brokers that must stop, because they have started during the outage. They would all
+// register as soon as the controller runs, and one that has lost its newest records could become a leader. That does no
+// harm if no partition has a second replica left, and the steps must then wait for them as for any running broker.
+func (s *Survey) restartedBrokers(o Options) (ids []int32) {
+	if o.crashWarning(s.furthest().Image) == "" {
+		return nil
+	}
+	restarted := fetcherIDs(o, func(f Fetcher) bool { return f.Restarted })
+	for _, b := range s.otherBrokers(o) {
+		if slices.Contains(restarted, b.ID) && b.StoresTopics() && !o.declaresLost(b.ID) {
 			ids = append(ids, b.ID)
 		}
 	}

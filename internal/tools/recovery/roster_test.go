@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/testing/crashdisk"
+	"kstorage/internal/tools/listener"
 )
 
 // callsOf returns the calls of brokers that have the log of bootstrapped.
@@ -181,4 +182,75 @@ func TestOlderSummaryShowsNoRunningBroker(t *testing.T) {
 	o.Heard = Hearing{}
 	requireSteps(t, stepLines(mustPlan(t, d, o, own)),
 		"Wait until it leads", "Before you start another broker", "Start the other brokers", "Give node 2")
+}
+
+// afterRestartOf returns the calls of the brokers 4 and 5, of which these have restarted.
+func afterRestartOf(restarted ...int32) Hearing {
+	return hearingOf(changed(slices.Concat(steadily(4, 1, 8), steadily(5, 1, 8)), func(c *listener.Call) {
+		id, _ := c.NodeID.Get()
+		c.Restarted = slices.Contains(restarted, id)
+	}))
+}
+
+func TestRestartedBrokersStopBeforeTheController(t *testing.T) {
+	const (
+		startsFirst = `^Start node 1, and leave the brokers running`
+		startsNext  = `Start node 1, and leave any other broker running`
+		leads       = `Wait until it leads`
+		waitsForOne = `Wait until the running brokers .* --brokers 1 `
+		elect       = `Before you start another broker`
+		others      = `Start the other brokers`
+	)
+	only4 := Hearing{Fetchers: afterRestartOf(4).Fetchers[:1]}
+	for _, c := range []struct {
+		name      string
+		heard     Hearing
+		copied    []int
+		lostDisks []int32
+		named     []int32 // in the plan
+		want      []string
+	}{
+		{name: "none has restarted", heard: afterRestartOf(), want: []string{startsFirst, leads, "Give node"}},
+		{name: "all have", heard: afterRestartOf(4, 5), named: []int32{4, 5},
+			want: []string{"^Stop each of the brokers 4,5 that has restarted", startsNext, leads, elect, others}},
+		{name: "one has", heard: afterRestartOf(5), named: []int32{5},
+			want: []string{"^Stop broker 5 if it has restarted", startsNext, leads, waitsForOne, elect, others}},
+		{name: "one is silent", heard: callsOf(4), copied: []int{5},
+			want: []string{"^Stop broker 5 if it has restarted", startsNext, leads, waitsForOne, elect, others}},
+		{name: "the last replica has restarted", heard: only4, lostDisks: []int32{5},
+			want: []string{startsFirst, leads, waitsForOne, elect, "Give node"}},
+		{name: "the last replica is silent", copied: []int{4}, lostDisks: []int32{5},
+			want: []string{startsFirst, leads, elect, others}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			d := crashdisk.New()
+			dirs := []string{bootstrapped(t).store(d, 1)}
+			for _, id := range c.copied {
+				dirs = append(dirs, bootstrapped(t).store(d, id))
+			}
+			o := optionsOf(1)
+			o.Heard = c.heard
+			o.LostDisks = c.lostDisks
+			p := mustPlan(t, d, o, dirs...)
+			requireSteps(t, stepLines(p), c.want...)
+			if !slices.Equal(p.Restarted, c.named) {
+				t.Errorf("the plan names %v", p.Restarted)
+			}
+		})
+	}
+}
+
+// Broker 4 is stopped as the first run has said, and broker 5 restarts only then.
+func TestRepeatedRunKnowsTheRestartedBrokers(t *testing.T) {
+	d := crashdisk.New()
+	own := bootstrapped(t).store(d, 1)
+	o := optionsOf(1)
+	o.Heard = afterRestartOf(4)
+	must(t, mustPlan(t, d, o, own).write(d))
+
+	o.earlier = Compare([]*storedlog.Copy{readCopy(t, d, own)}, nil).readSummary(d, o)
+	o.Heard = Hearing{}
+	requireSteps(t, stepLines(mustPlan(t, d, o, own)), "^Stop broker 4 if")
+	o.Heard.Fetchers = afterRestartOf(5).Fetchers[1:]
+	requireSteps(t, stepLines(mustPlan(t, d, o, own)), "^Stop each of the brokers 4,5 ")
 }

@@ -49,7 +49,14 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 		})
 	}
 
-	start := fmt.Sprintf("Start node %d, and leave the brokers running.", o.self())
+	withDisk, empty := s.splitByDisk(voters, o)
+	r := s.roster(o, image, withDisk)
+	leftRunning := "the brokers"
+	if !hasRun && len(r.silent) > 0 && o.crashWarning(image) != "" {
+		steps = append(steps, r.stopRestartedStep())
+		leftRunning = "any other broker"
+	}
+	start := fmt.Sprintf("Start node %d, and leave %s running.", o.self(), leftRunning)
 	if len(voters) > 0 && !s.furthest().Dynamic {
 		start += " Until a later step, its controller.quorum.voters must list only the node itself."
 	}
@@ -61,8 +68,6 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 		return steps
 	}
 
-	withDisk, empty := s.splitByDisk(voters, o)
-	r := s.roster(o, image, withDisk)
 	if !r.needsFirstBroker {
 		steps = append(steps, Step{NodeID: o.self(), Text: "Wait until it leads.", Command: waitCommand(r.cluster)})
 	}

@@ -22,7 +22,7 @@ type summary struct {
 	WithDisk []int32           `json:"withDisk"` // the voters that have their logs
 	Lost     []int32           `json:"lost"`     // only for a warning: the operator may have found a disk since
 
-	// Running has the brokers that have called. It is nil in the file of an older release.
+	// Running has the brokers that have called, and need not stop. It is nil in the file of an older release.
 	Running []int32 `json:"running"`
 }
 
@@ -30,7 +30,7 @@ func (s *Survey) summarize(o Options) summary {
 	m := summary{
 		Behind:  s.brokersBehind(o),
 		Lost:    registered(o.declaredLost(), s.furthest().Image),
-		Running: s.callingBrokers(o),
+		Running: s.brokersLeftRunning(o),
 	}
 	for _, p := range s.formerVoters(o) {
 		m.Voters = append(m.Voters, storedlog.Voter{NodeID: p.nodeID, Addresses: p.addresses})

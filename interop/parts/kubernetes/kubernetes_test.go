@@ -37,6 +37,7 @@ func TestKubernetes(t *testing.T) {
 		{"recover", 3, func(s *site) { recovery(s, 0, clientSide) }},
 		{"recover another controller", 3, func(s *site) { recovery(s, 2, clientSide) }},
 		{"recover with server-side apply", 3, func(s *site) { recovery(s, 1, serverSide) }},
+		{"hold restarted brokers", 3, holdBrokers},
 	} {
 		// A failure may take minutes, and its output should stay at the end.
 		if !t.Run(test.name, func(t *testing.T) { test.run(newSite(t, plane, test.workers)) }) {
@@ -184,6 +185,29 @@ func recovery(s *site, survivor int, mode applyMode) {
 			s.Fatalf("apply has not undone the patch:\n got %s\nwant %s", set.Spec, want)
 		}
 	}
+}
+
+// holdBrokers keeps two brokers stopped while the manifest is applied, and starts the later one first.
+func holdBrokers(s *site) {
+	page := s.page.Blocks("If brokers have restarted")
+	awaitHeld := func(want ...string) {
+		s.await(fmt.Sprint("only these pods have no machine: ", want), func(o objects) bool {
+			return !slices.ContainsFunc(allPods, func(name string) bool {
+				if slices.Contains(want, name) {
+					return o.pod(name).condition("PodScheduled").Status != "False"
+				}
+				return !o.pod(name).ready()
+			})
+		})
+	}
+	before := s.install()
+	s.sh(page[0])
+	s.sh("kubectl apply -f " + manifest)
+	awaitHeld("broker-0", "broker-2")
+	s.sh(page[1])
+	awaitHeld("broker-0")
+	s.sh(strings.Replace(page[1], "broker-2", "broker-0", 1))
+	s.requireReplaced(before, s.awaitReady(3, 3), "broker-0", "broker-2")
 }
 
 // loseMajority gives all controllers but survivor new volumes, and waits until their pods run without a leader.
