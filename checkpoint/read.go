@@ -34,6 +34,8 @@ func Read(r io.Reader, file string) (Bootstrap, error) {
 }
 
 // ReadBootstrap is another name for Read.
+//
+// Deprecated: Use [Read].
 func ReadBootstrap(r io.Reader, file string) (Bootstrap, error) { return Read(r, file) }
 
 // Reader reads a snapshot record by record, and checks its structure, checksums and offsets.
