@@ -54,19 +54,19 @@ In scripts and CI, end a roll with kstorage status --partitions --wait, and then
 --wait. Exit code 0 then means that the nodes report the metadata.version of that release, or a newer one.
 
 --latest raises metadata.version, and each feature that has a higher default in the new release. It does not
-change kraft.version, or features that you have disabled. It enables eligible leader replicas only if it can
-see that this lowers min.insync.replicas on no broker. Without --at-least, its exit code is also 0 if a node
-blocks the upgrade: it warns, and goes to the newest release that all nodes support.
+change kraft.version, or features that you have disabled. It skips eligible leader replicas if that feature might
+lower a broker's min.insync.replicas. Without --at-least, its exit code is also 0 if a node blocks the upgrade:
+it warns, and goes to the newest release that all nodes support.
 
---release-version sets all levels of a release, as Kafka's tool does. That makes a static quorum dynamic, unless
-the command sees that this would replace a voter's address. It can also lower min.insync.replicas. Below
-metadata.version 3.7-IV0, it can stop standby controllers that run an older release. The command only warns of
-these effects, so try it with --dry-run first.
+--release-version asks for all levels of a release, as Kafka's tool does. That can make a static quorum dynamic,
+and lower min.insync.replicas. If the cluster is still below metadata.version 3.7-IV0, it can stop standby
+controllers that run an older release. The command only warns of these effects, so try it with --dry-run first.
+It can also skip kraft.version, say why, and exit with 0. The quorum then stays static.
 
-With --wait or --timeout, the command waits while only voters block the upgrade, unless it sees that one of
-them runs its old release. Through a broker, it cannot see that for a standby controller. With --at-least, it
-waits only for the voters that block that release. Without --wait and --timeout, an upgrade to named levels
-waits up to 10s for a voter that the leader has not heard from yet.
+A restarted node reports its new release after some seconds. So with --wait or --timeout, the command delays the
+upgrade until the voters report a release that is new enough, such as that of --at-least. It does not delay it for
+other nodes, or for a voter that it sees still running the old release. Without --wait and --timeout, --feature and
+--release-version wait up to 10s for a voter that the leader has not heard from yet.
 
 The upgrade to %s commits the cluster id to the metadata log, as a ClusterIdRecord. New nodes then learn
 the id, and need no format.

@@ -42,10 +42,10 @@ func (s *session) formatCommand() *urfave.Command {
 		Usage: "The `ID` of the cluster. --auto and --cluster-id-from-quorum find it themselves. Without any of " +
 			"these three options, you get a cluster that Kafka nodes cannot join: see below."})
 	optionalID := `Without --auto, format the first controllers of a new cluster in the same way: all with the same
---cluster-id or all without one. With an id, meta.properties has version 1. Without one, it has version 2, and
-the zero checkpoint proposes an id. The first leader commits its proposal as a ClusterIdRecord, and all nodes
-learn it. Such a cluster has metadata.version ` + features.KIP1262.String() + `, which Apache Kafka cannot read.
-docs/without-cluster-id.md has the downgrade that lets Kafka nodes join.
+--cluster-id or all without one. Without one, the cluster gets metadata.version ` + features.KIP1262.String() + `,
+which Apache Kafka cannot read, and meta.properties has version 2 instead of 1. Each controller then proposes a
+random id, and the first leader commits its own as a ClusterIdRecord. docs/without-cluster-id.md has the downgrade
+that lets Kafka nodes join.
 
 `
 	exampleWithoutID := "\n  kstorage format --config server.properties --standalone  # without a cluster id"
@@ -76,8 +76,8 @@ kstorage format %[1]s --no-initial-controllers [OPTIONS]`, s.fileUsage()),
 				Usage: "Format this node as a controller that joins an existing cluster."}),
 			s.Text(&o.releaseVersion, urfave.StringFlag{Name: cli.ReleaseVersion, Aliases: []string{"r"},
 				Usage: fmt.Sprintf("Give a new cluster the feature levels of this `RELEASE` or metadata.version, %s or newer. "+
-					"Default: the newest levels of the Kafka release that the files are for, which is at most %s. "+
-					"A cluster that is formatted without an id gets %s.",
+					"Default: the newest levels of the server's release (see --kafka-version), up to %s. "+
+					"Without a cluster id, the default is %s instead.",
 					features.Minimum, features.LatestKafka, features.DefaultVersion(false, false))}),
 			s.List(&o.features, urfave.StringSliceFlag{Name: cli.Feature, Aliases: []string{"f"},
 				Usage: "Give a new cluster this `FEATURE=LEVEL`, instead of the level that its release has."}),
@@ -115,9 +115,9 @@ kstorage format %[1]s --no-initial-controllers [OPTIONS]`, s.fileUsage()),
 				Usage: "Check everything and print what would be done, but change nothing."}),
 		),
 		Description: optionalID +
-			`Without --auto or --cluster-id-from-quorum, the files need Apache Kafka 4.4 or newer, even if you
-choose an older metadata.version. For an older server, pass --kafka-version and --cluster-id. If kstorage is
-in the bin directory of a Kafka distribution, it writes files for that release.
+			`For a server older than Apache Kafka 4.4, pass --kafka-version and --cluster-id. Choosing an older
+metadata.version is not enough. You can omit --kafka-version with --auto or --cluster-id-from-quorum, or if
+kstorage is in that Kafka's bin directory.
 
 For Kafka 4.4, a controller's first voters, feature levels and users go into one file, the zero checkpoint.
 The command removes an old bootstrap.checkpoint from the directories that it formats.

@@ -32,7 +32,7 @@ func (s *session) startCommand() *urfave.Command {
 	return &urfave.Command{
 		Name:     "start",
 		Category: own,
-		Usage:    "Run a controller for Kafka brokers, or a broker without topics.",
+		Usage:    "Run a KRaft controller, or a broker for admin requests only.",
 		UsageText: "kstorage start [--config] FILE [OPTIONS]\nkstorage start --auto FILE [OPTIONS]\n" +
 			"kstorage start --standalone [OPTIONS]",
 		Flags: append(s.ConfigFlags(&o.ConfigOptions, optionStandalone),

@@ -71,8 +71,7 @@ func (s *Session) TimeoutFlag(o *ClusterOptions) cli.Flag {
 	return s.Text(&o.Timeout, cli.StringFlag{Name: "timeout", Category: Own,
 		Usage: "Give up after this `DURATION`, such as 30s. Default: default.api.timeout.ms in the file of " +
 			"--command-config, or 1m. Without this option, the command may give up after 5s if all addresses " +
-			"refuse or close connections. Commands that Kafka's tools have do not give up early if that setting is " +
-			"in the file, or if the program has the name of Kafka's tool."})
+			"refuse or close connections."})
 }
 
 // HasBootstrap reports whether the options have the addresses of brokers or of controllers.
