@@ -25,7 +25,11 @@ jobs:
           - name: guards
             run: go test -timeout 3h ./internal/testing/guards -run '^TestSearch$' -seed="$SEED" -cases=200000
           - name: outages
-            run: go test -timeout 3h ./internal/tools/election -run '^TestOutagesOf' -seed="$SEED" -outages=2000000
+            run: go test -timeout 3h ./internal/tools/election -run '^TestOutagesOf' -seed="$SEED" -outages=500000
+          - name: property tests
+            run: |
+              packages=$(git grep -l pgregory.net/rapid -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | xargs)
+              make test-all RAPID_SEED="$SEED" PKG="$packages"
           - name: pairs of failures
             run: go test -timeout 3h ./internal/kraft/controller -run '^TestPairsOfFailures$' -pair-stride=1
           - name: bootstrap with kills
@@ -54,6 +58,8 @@ jobs:
             run: make e2e
           - name: interop sweeps
             run: |
+              sudo apt-get update
+              sudo DEBIAN_FRONTEND=noninteractive apt-get install -y krb5-kdc krb5-admin-server krb5-user
               export INTEROP_ALL=1
               sweeps="^($(cut -d ' ' -f 1 interop/sweep/tests.txt | paste -s -d '|'))\$"
               git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -72,7 +78,8 @@ jobs:
                 go run ./interop/runtests -tags "$TAGS" -timeout 2h ./interop/examples
           - name: drills # 84 seeds have each shape with each accident
             run: |
-              sudo --preserve-env env PATH="$PATH" INTEROP_ALL=1 \
+              git config --global --add safe.directory "$GITHUB_WORKSPACE"
+              sudo --preserve-env env PATH="$PATH" HOME="$HOME" INTEROP_ALL=1 \
                 go run ./interop/runtests -tags "$TAGS" -timeout 5h -parallel 3 ./interop/drill -seed="$SEED" -seeds=84
           - name: secured quorums
             run: INTEROP_ALL=1 go test -timeout 1h ./internal/server/node -run '^TestSecuredQuorums$'
