@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -222,5 +223,28 @@ func TestEmptyInitialControllersAreOneRefusal(t *testing.T) {
 	_, err := newPlan(o, crashdisk.New())
 	if r, ok := err.(*Refusal); !ok || r.Rule != BadVoter {
 		t.Errorf("got %#v", err)
+	}
+}
+
+func TestWarningsThatAdviseRemovingFiles(t *testing.T) {
+	const moved, keepNoLog, emptyFile = "but the metadata directory is", "keep no ", "delete this file"
+	inD2 := all(joining, func(o *Options) { o.MetadataLogDir = "/d2" })
+	for name, c := range map[string]struct {
+		node
+		want []string
+	}{
+		"an empty bootstrap.checkpoint": {
+			node{first: defaults, files: files{"/d1/bootstrap.checkpoint": ""}}, []string{emptyFile}},
+		"this run removes that file": {node{files: files{"/d1/bootstrap.checkpoint": ""}}, nil},
+		"a log in a data directory":  {node{first: defaults, change: inD2}, []string{moved}},
+		"this run creates a second log": {
+			node{files: files{"/d1/meta.properties": v1, firstSegment: "x"}, change: inD2}, []string{moved, keepNoLog}},
+	} {
+		warnings := strings.Join(c.mustPlan(t).Warnings, "\n")
+		for _, text := range []string{moved, keepNoLog, emptyFile} {
+			if strings.Contains(warnings, text) != slices.Contains(c.want, text) {
+				t.Errorf("%s: got %q, want %q", name, warnings, c.want)
+			}
+		}
 	}
 }

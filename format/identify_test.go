@@ -3,6 +3,7 @@ package format
 import (
 	"errors"
 	"strings"
+	"syscall"
 	"testing"
 
 	"kstorage/checkpoint"
@@ -17,7 +18,6 @@ func TestIdentifyReadsTheLog(t *testing.T) {
 	}
 	id, other := batch(snapshot.ClusterID(otherID)), batch(level(33))
 	const first, second = "00000000000000000000.log", "00000000000000000009.log"
-	type files = map[string]string
 	for _, test := range []struct {
 		reason string
 		files  files
@@ -80,5 +80,63 @@ func TestBrokerThatFetchesAfterThePlanGetsNoID(t *testing.T) {
 	put(t, d, metadataLog+"00000000000000000000.log", "data")
 	if err := p.Apply(); !refused(ReplacedMeanwhile)(err) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestLateClusterIDOfAController(t *testing.T) {
+	voter := all(withoutID, withVoters("1@c1:9093:"+idA))
+	records := controlBatch(t)
+	notStored := refused(ClusterIDNotStored)
+	verdicts{
+		"a voter": {accepted, node{first: voter, files: files{firstSegment: records}}},
+		"the voter had another directory id": {notStored, node{first: voter,
+			files: files{firstSegment: records, "/d1/meta.properties": v2WithoutID + "directory.id=" + idB}}},
+		"an observer without records": {accepted, node{first: all(withoutID, joining)}},
+		"an empty metadata directory": {notStored, node{files: files{"/d1/meta.properties": v2WithoutID},
+			change: all(staticVoters, func(o *Options) { o.MetadataLogDir = "/d2" })}},
+		"a log that cannot be listed": {notStored,
+			node{first: voter, faults: faults{listLog: syscall.EIO}, change: staticVoters}},
+		"another directory has the id": {accepted,
+			node{files: files{"/d1/meta.properties": v2WithoutID, "/d2/meta.properties": v2Learned, firstSegment: records}}},
+		"no id for a known server": {accepted, node{first: voter, change: all(withoutID, forServer("4.4"))}},
+	}.check(t)
+}
+
+func TestLateClusterIDOfABroker(t *testing.T) {
+	first := all(asBroker, withoutID)
+	forKafka := all(asBroker, forServer("4.4"))
+	needsRepair := func(err error) bool {
+		r, ok := errors.AsType[*Refusal](err)
+		return ok && r.Rule == BrokerHasData && strings.HasPrefix(r.Hint, "repair")
+	}
+	verdicts{
+		"partitions that cannot be listed": {needsRepair,
+			node{first: first, faults: faults{"ReadDir /d2": syscall.EIO}, change: forKafka}},
+		"a log that cannot be listed": {needsRepair,
+			node{first: first, faults: faults{listLog: syscall.EIO}, change: forKafka}},
+		"a corrupt meta.properties": {needsRepair,
+			node{first: first, files: files{"/d2/meta.properties": "version=7"}, change: forKafka}},
+		"an unused log, and partitions in a directory with the id": {accepted,
+			node{first: first, files: files{firstSegment: "", "/d2/meta.properties": v1, "/d2/orders-0/": ""},
+				change: forKafka}},
+		"no id for a known server": {refused(ServerNeedsClusterID), node{first: first, change: all(forKafka, withoutID)}},
+		"no id for version 0": {accepted, node{change: all(forKafka, withoutID),
+			files: files{"/d1/meta.properties": v0WithoutID, "/d2/meta.properties": v0WithoutID}}},
+	}.check(t)
+}
+
+func TestIDThatAnotherRunStoresAfterThePlanStays(t *testing.T) {
+	for _, role := range []func(*Options){defaults, asBroker} {
+		p := node{first: all(role, withoutID), change: role}.mustPlan(t)
+		other := p.options
+		other.ClusterID = ptr(otherID)
+		if err := formatOn(p.disk, other); err != nil {
+			t.Fatal(err)
+		}
+		before := tree(t, p.disk, "/")
+		if err := p.Apply(); !refused(ReplacedMeanwhile)(err) {
+			t.Errorf("got %v", err)
+		}
+		unchanged(t, p.disk, before)
 	}
 }

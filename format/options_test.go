@@ -82,3 +82,18 @@ func TestUnreadableFile(t *testing.T) {
 		t.Errorf("got %v, want both problems", err)
 	}
 }
+
+// A port outside the range must not wrap around to a valid one.
+func TestVoterNeedsAValidPort(t *testing.T) {
+	for _, port := range []string{"-1", "65537"} {
+		o, err := readOptions(t, "process.roles=controller", "controller.listener.names=CONTROLLER", "node.id=1",
+			"listeners=CONTROLLER://c1:"+port, "controller.quorum.bootstrap.servers=c1:9093", "log.dirs=d1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.Standalone = true
+		if _, err := New(o); !refused(NoControllerListener)(err) {
+			t.Errorf("port %s: got %v", port, err)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package format
 
 import (
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -316,4 +317,31 @@ func TestFilesThatDoNotBelongTogether(t *testing.T) {
 			t.Errorf("%s: got %v", tt.name, err)
 		}
 	}
+}
+
+func TestLimitsOfRefusals(t *testing.T) {
+	withID := func(id string) func(*Options) { return func(o *Options) { o.ClusterID = &id } }
+	exact := func(o *Options) { o.ExactClusterID = true }
+	shared := withVoters("1@c1:9093:" + idA + ",2@c2:9093:" + idA)
+	combined := func(o *Options) { o.Broker = true }
+	ownDisk := func(o *Options) { o.MetadataLogDir = "/meta" }
+	noRandom := func(o *Options) { o.Random = strings.NewReader("") }
+	isEOF := func(err error) bool { return errors.Is(err, io.EOF) }
+	verdicts{
+		"controllers share a directory id":  {accepted, node{change: shared}},
+		"brokers share a directory id":      {refused(DirectoryIDTaken), node{change: all(shared, combined)}},
+		"that directory is not in log.dirs": {accepted, node{change: all(shared, combined, ownDisk)}},
+		"only a metadata directory":         {accepted, node{change: all(ownDisk, func(o *Options) { o.LogDirs = nil })}},
+		"no listener on a node that joins": {accepted,
+			node{change: all(joining, func(o *Options) { o.ControllerListener.Name = "" })}},
+		"an exact id with a blank":          {accepted, node{change: all(withID("a "), exact)}},
+		"a broker's id with a line break":   {accepted, node{change: all(withID("a\nb"), asBroker)}},
+		"a typed id as the server reads it": {accepted, node{first: withID("clú"), change: all(withID("clÃº"), exact)}},
+		"an exact id as it was typed":       {accepted, node{first: all(withID("clÃº"), exact), change: withID("clú")}},
+		"an exact id that needs escapes": {accepted,
+			node{first: all(withID("€="), exact), change: all(withID("€="), exact)}},
+		"no random directory id": {isEOF, node{change: noRandom}},
+		"no random cluster id": {isEOF, node{change: all(noRandom, withoutID, withVoters("1@c1:9093:"+idA),
+			func(o *Options) { o.LogDirs = []string{"/d1"} })}},
+	}.check(t)
 }

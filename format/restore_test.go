@@ -103,6 +103,12 @@ func restoreRefusals() []refusalCase {
 			change: restoring(func(o *Options) { o.Release = features.BaseOfKIP1262 - 1 })},
 		{name: "restore to a broker", rule: RestoreJoins, files: kafkas,
 			change: restoring(func(o *Options) { o.Controller, o.Standalone = false, false })},
+		{name: "restore to a broker with static voters", rule: RestoreJoins, files: kafkas,
+			change: restoring(asBroker, staticVoters)},
+		{name: "restore to a broker with initial controllers", rule: RestoreJoins, files: kafkas,
+			change: restoring(asBroker, withVoters("2@c2:9093:"+idA))},
+		{name: "restore to the only static voter of an old server", rule: RestoreOldServer, files: kafkas,
+			change: restoring(forServer("4.0"), func(o *Options) { o.StaticVoters = true })},
 		{name: "restore to a controller that joins", rule: RestoreJoins, files: kafkas,
 			change: restoring(func(o *Options) { o.Standalone, o.NoInitialControllers = false, true })},
 		{name: "restore with static voters", rule: RestoreJoins, files: kafkas,
@@ -275,4 +281,20 @@ func TestRestoreWithoutClusterID(t *testing.T) {
 		p.ClusterIDProposal == "" || !strings.Contains(string(content), p.ClusterIDProposal) {
 		t.Errorf("the proposal is %q, the file has %q, %v", p.ClusterIDProposal, content, err)
 	}
+}
+
+func TestLimitsOfRestoreRefusals(t *testing.T) {
+	backup := func(values ...[]byte) files { return files{oldSnapshot: snapshotWith(1, values...)} }
+	eligible := snapshot.FeatureLevel(metadata.EligibleReplicasFeature, 1)
+	minimum := snapshot.Encode(&record.Config{ResourceType: 4, Name: "min.insync.replicas", Value: ptr("2")})
+	verdicts{
+		"another minimum": {refused(RestoreMinInSync),
+			node{files: backup(level(33), eligible, minimum), change: restoring()}},
+		"no minimum":           {accepted, node{files: backup(level(33), eligible), change: restoring()}},
+		"no eligible replicas": {accepted, node{files: backup(level(33), minimum), change: restoring()}},
+		"levels that do not fit": {isA[*features.RequirementError],
+			node{files: backup(level(21), eligible), change: restoring()}},
+		"a stream whose name is in a directory with the id": {accepted, node{files: files{"/old/meta.properties": v1},
+			change: restoring(func(o *Options) { o.RestoreFrom = strings.NewReader(kafkasSnapshot()) })}},
+	}.check(t)
 }

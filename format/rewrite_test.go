@@ -3,6 +3,7 @@ package format
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"reflect"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/logdir"
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/internal/testing/tier"
 )
@@ -48,7 +50,7 @@ type wrongRelease struct {
 func (w wrongRelease) options() Options {
 	o := standaloneOptions("/d1", "/d2")
 	o.ClusterID = ptr(storedID)
-	o.Scram = []ScramArgument{NewScramArgument(`SCRAM-SHA-256=[name=alice,salt="c2FsdA==",saltedpassword="c2FsdA=="]`)}
+	withUser(&o)
 	if w.first != nil {
 		w.first(&o)
 	}
@@ -163,8 +165,13 @@ func TestRewrite(t *testing.T) {
 func afterFault(t *testing.T, before *crashdisk.Disk, o Options, step int) map[string]*crashdisk.Disk {
 	failed := before.Restart(crashdisk.Kept)
 	failed.FailAt(step, syscall.EIO)
-	if err := formatOn(failed, o); err == nil && failed.Faulted() {
+	if err := formatOn(failed, o); !errors.Is(err, syscall.EIO) && failed.Faulted() {
 		t.Errorf("the failure of %s is not reported", failed.LastStep())
+	}
+	for name := range tree(t, failed, "/") {
+		if strings.HasSuffix(name, ".tmp") || strings.HasSuffix(name, ".part") {
+			t.Errorf("the failure of step %d leaves %s", step, name)
+		}
 	}
 	crashed := before.Restart(crashdisk.Kept)
 	crashed.CrashAt(step)
@@ -177,7 +184,6 @@ func afterFault(t *testing.T, before *crashdisk.Disk, o Options, step int) map[s
 }
 
 func TestNoRewrite(t *testing.T) {
-	type files = map[string]string
 	controller := snapshot.Encode(&record.RegisterController{ControllerID: 1})
 	broker := snapshot.Encode(&record.RegisterBroker{BrokerID: 1})
 	const hasRun = "the node has run"
@@ -194,6 +200,10 @@ func TestNoRewrite(t *testing.T) {
 		"a snapshot": {warning: hasRun, wrongRelease: wrongRelease{server: "4.0",
 			files: files{metadataLog + "00000000000000000007-0000000001.checkpoint": ""}}},
 		"partitions": {warning: hasRun, wrongRelease: wrongRelease{server: "4.0", files: files{"/d2/orders-0/": ""}}},
+		"a marker": {warning: hasRun, wrongRelease: wrongRelease{server: "4.0",
+			files: files{"/d1/meta.properties": v1, "/d1/" + logdir.MarkerName: v1}}},
+		"it has run with levels that the server supports": {
+			wrongRelease: wrongRelease{server: "4.0", first: atLevel(25), files: files{"/d2/orders-0/": ""}}},
 		"a torn log": {warning: "cannot be read",
 			wrongRelease: wrongRelease{server: "4.0", files: files{firstSegment: dataBatch(level(33))[:70]}}},
 		"a level without registrations": {warning: "has records",
@@ -248,6 +258,7 @@ func TestUnknownServer(t *testing.T) {
 	}{
 		{"Kafka 4.3 stops at the level in bootstrap.checkpoint", func(*Options) {}, 33, 33},
 		{"every server that has the level reads the old files", func(o *Options) { o.Release = 30 }, 0, 30},
+		{"no older server restores a snapshot", restoring(func(o *Options) { o.Scram = nil }), 33, 0},
 		{"the server is known", func(o *Options) { o.Server = release("4.4") }, 33, 0},
 		{"no Kafka starts without a cluster id", func(o *Options) { o.ClusterID = nil }, features.KIP1262, 0},
 	} {
@@ -259,6 +270,106 @@ func TestUnknownServer(t *testing.T) {
 		old := mustReadBootstrap(t, d, "/d1/"+checkpoint.BootstrapName)
 		if zero.version() != c.zero || old.version() != c.old {
 			t.Errorf("%s: the zero checkpoint has %v, bootstrap.checkpoint %v", c.reason, zero.version(), old.version())
+		}
+	}
+}
+
+func TestLevelsOfARewrite(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Options)
+		want   features.MetadataVersion
+	}{
+		"the stored level":      {defaults, 25},
+		"--release-version":     {atLevel(27), 27},
+		"--feature":             {withFeature(features.MetadataVersionName, 29), 29},
+		"a level without SCRAM": {atLevel(10), 10},
+	} {
+		p := node{first: atLevel(25), change: all(rewriting, forServer("4.3"), c.change)}.mustPlan(t)
+		if err := p.Apply(); err != nil {
+			t.Fatal(err)
+		}
+		stored := mustReadBootstrap(t, p.disk, "/d1/"+checkpoint.BootstrapName).version()
+		if stored != c.want || p.MetadataVersion != c.want || p.DefaultVersion {
+			t.Errorf("%s: it stores %v and reports %v (default: %v)", name, stored, p.MetadataVersion, p.DefaultVersion)
+		}
+	}
+}
+
+func TestRefusalsOfARewrite(t *testing.T) {
+	old := forServer("4.3")
+	tooNew := isA[*features.NewerThanReleaseError]
+	hasRun := files{"/d2/orders-0/": ""}
+	verdicts{
+		"stored users at a level without SCRAM": {refused(ScramUnsupported),
+			node{first: withUser, change: all(old, rewriting, atLevel(10))}},
+		"a level of kstorage without Rewrite": {accepted, node{first: atLevel(features.KIP1262), change: old}},
+		"a newer cluster without Rewrite": {accepted,
+			node{first: defaults, files: files{firstSegment: dataBatch(level(33))}, change: old}},
+		"a restored snapshot that begins with a topic": {refused(WrongServer), node{first: old, change: all(old, rewriting),
+			files: files{zeroFile: snapshotWith(0, snapshot.Encode(&record.Topic{Name: "orders"}))}}},
+		"a newer level on a node that has run": {accepted,
+			node{first: old, files: hasRun, change: all(old, rewriting, atLevel(33))}},
+		"the same without Rewrite":        {tooNew, node{first: old, files: hasRun, change: all(old, atLevel(33))}},
+		"a newer level on an unused node": {tooNew, node{first: old, change: all(old, rewriting, atLevel(33))}},
+		"an unknown level on a node that has run": {isA[*features.UnknownLevelError],
+			node{first: old, files: hasRun, change: all(old, rewriting, atLevel(99))}},
+	}.check(t)
+}
+
+func TestRewrittenDirectories(t *testing.T) {
+	older := all(rewriting, forServer("4.1"))
+	newer := forServer("4.3")
+	zero := snapshotWith(0, level(33))
+	feature := snapshot.FeatureLevel("group.version", 1)
+	fetched := dataBatch(level(27), feature, snapshot.Encode(&record.RegisterBroker{BrokerID: 2}))
+	for name, c := range map[string]struct {
+		want string
+		node
+	}{
+		"without Rewrite": {"", node{first: defaults, change: forServer("4.1")}},
+		"an unknown server": {"",
+			node{first: defaults, change: all(rewriting, atLevel(27), func(o *Options) { o.UnknownServer = true })}},
+		"an interrupted format": {"", node{files: files{zeroFile: zero}, change: older}},
+		"a cut zero checkpoint": {"", node{first: defaults, files: files{zeroFile: zero[:len(zero)-1]}, change: older}},
+		"an unreadable zero checkpoint": {"",
+			node{first: newer, faults: faults{"Open " + zeroFile: syscall.EIO}, change: older}},
+		"a corrupt bootstrap.checkpoint": {"",
+			node{first: defaults, files: files{"/d1/bootstrap.checkpoint": "x"}, change: older}},
+		"an unreadable log":      {"", node{first: defaults, faults: faults{listLog: syscall.EIO}, change: older}},
+		"a failed disk":          {"/d1", node{first: defaults, faults: faults{"ReadDir /d2": syscall.EIO}, change: older}},
+		"a new disk":             {"/d1", node{first: func(o *Options) { o.LogDirs = []string{"/d1"} }, change: older}},
+		"a broker without a log": {"/d2 /d1", node{first: all(asBroker, newer), change: all(asBroker, older)}},
+		"another broker has run": {"/d2 /d1", node{first: defaults, files: files{firstSegment: fetched}, change: older}},
+	} {
+		p := c.mustPlan(t)
+		if err := p.Apply(); err != nil || strings.Join(p.Rewritten, " ") != c.want {
+			t.Errorf("%s: it rewrites %v, want %q; %v", name, p.Rewritten, c.want, err)
+		}
+	}
+}
+
+// The tools of older releases write no zero checkpoint for static voters.
+func TestRewriteRemovesOnlyAnIntactZeroCheckpoint(t *testing.T) {
+	zero := snapshotWith(0, level(33))
+	for content, intact := range map[string]bool{zero: true, zero[:len(zero)-1]: false} {
+		p := node{first: staticVoters, change: all(staticVoters, rewriting, forServer("4.1"))}.mustPlan(t)
+		put(t, p.disk, zeroFile, content)
+		err := p.Apply()
+		_, statErr := p.disk.Stat(zeroFile)
+		if (err == nil) != intact || errors.Is(statErr, fs.ErrNotExist) != intact {
+			t.Errorf("intact %v: Apply returns %v, and Stat %v", intact, err, statErr)
+		}
+	}
+}
+
+// Only the metadata directory of a controller needs the file that stops an older server.
+func TestOldBootstrapIsRemovedForAnUnknownServer(t *testing.T) {
+	const first, second = "/d1/bootstrap.checkpoint", "/d2/bootstrap.checkpoint"
+	unknown := func(o *Options) { o.UnknownServer = true }
+	for want, role := range map[string]func(*Options){second: defaults, first + " " + second: asBroker} {
+		p := node{files: files{first: "old", second: "old"}, change: all(role, unknown)}.mustPlan(t)
+		if err := p.Apply(); err != nil || strings.Join(p.Removed, " ") != want {
+			t.Errorf("it removes %v, want %s; %v", p.Removed, want, err)
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 
+	"kstorage/checkpoint"
+	"kstorage/features"
 	"kstorage/internal/base/disk"
 )
 
@@ -28,6 +30,13 @@ func (b brokenDisk) ReadFile(name string) ([]byte, error) {
 		return nil, err
 	}
 	return b.FS.ReadFile(name)
+}
+
+func (b brokenDisk) Open(name string) (disk.Reader, error) {
+	if err := b.fail("Open", name); err != nil {
+		return nil, err
+	}
+	return b.FS.Open(name)
 }
 
 func (b brokenDisk) Stat(name string) (fs.FileInfo, error) {
@@ -56,6 +65,13 @@ func (b brokenDisk) SyncDir(name string) error {
 		return err
 	}
 	return b.FS.SyncDir(name)
+}
+
+func (b brokenDisk) LockDir(name string) (func(), error) {
+	if err := b.fail("LockDir", name); err != nil {
+		return nil, err
+	}
+	return b.FS.LockDir(name)
 }
 
 func (b brokenDisk) Lock(name string) (func(), error) {
@@ -94,6 +110,8 @@ func TestUnusableDirectories(t *testing.T) {
 			"X/__cluster_metadata-0", syscall.ENOTDIR},
 		{"its meta.properties.tmp is a directory", map[string]string{"X/meta.properties.tmp/": ""}, nil,
 			"X/meta.properties.tmp", syscall.EISDIR},
+		{"its bootstrap.checkpoint.tmp is a directory", map[string]string{"X/bootstrap.checkpoint.tmp/": ""}, nil,
+			"X/bootstrap.checkpoint.tmp", syscall.EISDIR},
 		{"its bootstrap.checkpoint is a directory", map[string]string{"X/bootstrap.checkpoint/": ""}, nil,
 			"X/bootstrap.checkpoint", syscall.EISDIR},
 		{"it does not exist, and its parent is read-only", nil, map[string]error{"Access /mnt": syscall.EROFS},
@@ -231,5 +249,44 @@ func TestUnusableDirectoryForKafka(t *testing.T) {
 		if err != nil || len(p.Skipped) != 1 || strings.Contains(p.Warnings[0], warning) {
 			t.Errorf("%+v, unreadable: %+v, %v", c, p, err)
 		}
+	}
+}
+
+func TestRunningNodeAllowsOnlyNewDataDirectories(t *testing.T) {
+	locked := func(err error) bool { return errors.Is(err, disk.ErrLocked) }
+	running := faults{"Lock /d1/.lock": disk.ErrLocked}
+	newDisk := files{"/d1/meta.properties": v1, "/d2/": ""}
+	verdicts{
+		"a new data directory":       {accepted, node{files: newDisk, faults: running}},
+		"a node uses that directory": {locked, node{files: newDisk, faults: faults{"Lock /d2/.lock": disk.ErrLocked}}},
+		"a late cluster id":          {locked, node{first: withoutID, faults: running}},
+		"a rewrite": {locked,
+			node{first: defaults, faults: running, change: all(rewriting, forServer("4.1"))}},
+		"nothing to write": {accepted, node{first: defaults, faults: faults{"LockDir /d1": disk.ErrLocked}}},
+	}.check(t)
+}
+
+func TestFaultsThatDoNotStopARun(t *testing.T) {
+	for name, n := range map[string]node{
+		"a file in a data directory is named like the log": {files: files{"/d2/" + checkpoint.MetadataDir: ""}},
+		"a disk is added beside a failed one": {first: defaults, faults: faults{"ReadFile /d2/meta.properties": syscall.EIO},
+			change: all(expecting(KafkaCertain), func(o *Options) { o.LogDirs = []string{"/d1", "/d2", "/d3"} })},
+	} {
+		if err := n.mustPlan(t).Apply(); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// What only prevents formatting is no sign that a formatted node has run.
+func TestFormattedDirectoryNeedNotBeWritable(t *testing.T) {
+	n := node{
+		first:  atLevel(features.KIP1262),
+		files:  files{"/d1/meta.properties.tmp/": ""},
+		faults: faults{"Access /d1": syscall.EROFS, "Access /d1/" + checkpoint.MetadataDir: syscall.EROFS},
+		change: expecting(KafkaLikely),
+	}
+	if _, err := n.plan(t); !refused(WrongServer)(err) {
+		t.Errorf("got %v", err)
 	}
 }
