@@ -117,3 +117,47 @@ func TestReadFormat1(t *testing.T) {
 		t.Errorf("got %+v", b)
 	}
 }
+
+func TestRecordsOfACutFile(t *testing.T) {
+	var file bytes.Buffer
+	w, err := NewWriter(&file, Header{})
+	must(t, err)
+	must(t, w.Append(FeatureLevel("group.version", 1)))
+	must(t, w.Close())
+	cut := file.Bytes()[:file.Len()-1]
+
+	r, err := NewReader(bytes.NewReader(cut), "zero")
+	must(t, err)
+	var last error
+	for _, err := range r.Records() {
+		last = err
+	}
+	if !errors.As(last, new(*CorruptError)) {
+		t.Errorf("the last error is %v", last)
+	}
+
+	// A caller that stops before the cut gets no further element.
+	r, err = NewReader(bytes.NewReader(cut), "zero")
+	must(t, err)
+	for _, err := range r.Records() {
+		must(t, err)
+		break
+	}
+}
+
+func TestErrorsOfTheFile(t *testing.T) {
+	f, err := os.Create(filepath.Join(t.TempDir(), "zero"))
+	must(t, err)
+	w, err := NewWriter(f, Header{})
+	must(t, err)
+	must(t, f.Close())
+	if err := w.Close(); !errors.Is(err, os.ErrClosed) {
+		t.Errorf("Close returns %v", err)
+	}
+	if _, err := NewWriter(f, Header{}); !errors.Is(err, os.ErrClosed) {
+		t.Errorf("NewWriter returns %v", err)
+	}
+	if _, err := Read(f, "zero"); !errors.Is(err, os.ErrClosed) {
+		t.Errorf("Read returns %v", err)
+	}
+}
