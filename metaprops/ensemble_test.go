@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"testing/fstest"
+
+	"kstorage/internal/base/textfile"
 )
 
 // testDisk has log directories in memory, and errors for some paths. A real file system does not return these errors to
@@ -70,10 +72,14 @@ func TestLoad(t *testing.T) {
 		"/formatted": "version=1\nnode.id=1\ncluster.id=x\n",
 		"/empty":     "-",
 		"/version9":  "version=9\n",
+		"/utf16":     "\xff\xfe#\x00",
+		"/utf32":     "\xff\xfe\x00\x00",
+		"/large":     strings.Repeat("#", textfile.MaxBytes+1),
 		"/escape":    `a=\u00`,
 		"/secret":    "version=1\nnode.id=1\ncluster.id=x\n",
 		"/locked":    "version=1\nnode.id=1\ncluster.id=x\n",
 	})
+	d.MapFS["pipe/"+FileName] = &fstest.MapFile{Mode: fs.ModeNamedPipe}
 	d.MapFS["plain"] = &fstest.MapFile{}
 	d.errs["/plain/meta.properties"] = syscall.ENOTDIR
 	d.errs["/secret/meta.properties"] = syscall.EACCES
@@ -95,6 +101,10 @@ func TestLoad(t *testing.T) {
 		{dir: "/version9", state: Failed,
 			err: "cannot decode /version9/meta.properties: Unknown meta.properties version number 9"},
 		{dir: "/escape", state: Failed, err: "cannot decode /escape/meta.properties: line 1: "},
+		{dir: "/utf16", state: Failed, err: "cannot decode /utf16/meta.properties"},
+		{dir: "/utf32", state: Failed, err: "cannot decode /utf32/meta.properties"},
+		{dir: "/large", state: Failed, err: "cannot read /large/meta.properties", is: textfile.ErrTooLarge},
+		{dir: "/pipe", state: Failed, err: "cannot read /pipe/meta.properties"},
 		{dir: "/plain", state: Failed, err: "cannot open /plain: not a directory", is: syscall.ENOTDIR},
 		{dir: "/secret", state: Failed, err: "cannot read /secret/meta.properties: permission denied", is: fs.ErrPermission},
 		{dir: "/locked", state: Failed, err: "cannot search /locked: permission denied", is: fs.ErrPermission},

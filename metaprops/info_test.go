@@ -81,6 +81,8 @@ func TestReportBeyondKafka(t *testing.T) {
 		{"another node id", map[string]string{"/d1": "version=1\nnode.id=7\ncluster.id=A\n"}, nil,
 			[]string{"/d1/meta.properties has node id 7, but 1 is configured; the server will not start"}},
 		{"version 2 that waits for its id", map[string]string{"/d1": "version=2\nnode.id=1\n", "/d2": a1}, nil, nil},
+		{"the same in a later directory", map[string]string{"/d1": a1, "/d2": "version=2\nnode.id=1\n"}, nil, nil},
+		{"an unformatted directory has no node id", map[string]string{"/d1": "-"}, []string{"/d1 is not formatted."}, nil},
 		{"version 2 with another id", map[string]string{"/d1": "version=2\nnode.id=1\ncluster.id=B", "/d2": a1},
 			[]string{"Mismatched cluster IDs between storage directories."}, nil},
 	}
@@ -118,5 +120,14 @@ func TestReportUnreadable(t *testing.T) {
 	wantSecret := fmt.Sprintf("cannot read /secret/meta.properties: permission denied for user id %d", os.Geteuid())
 	if !strings.HasPrefix(escape, "cannot decode /escape/meta.properties: line 1: ") || secret != wantSecret {
 		t.Errorf("unreadable:\n%s\n%s", escape, secret)
+	}
+}
+
+func TestZooKeeperReportNeedsVersion0(t *testing.T) {
+	for file, problems := range map[string]int{"version=0\nbroker.id=1": 0, "version=1\nnode.id=1\ncluster.id=A": 1} {
+		r := newDisk(map[string]string{"/d1": file}).load().ZooKeeperReport(NoNode)
+		if len(r.Problems) != problems || r.Warnings != nil {
+			t.Errorf("%q: problems %q, warnings %q", file, r.Problems, r.Warnings)
+		}
 	}
 }

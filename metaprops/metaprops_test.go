@@ -296,6 +296,7 @@ func TestSameClusterID(t *testing.T) {
 		{"blank at the end counts", "a", "a ", false},
 		{"bad escape", "a", `\u00`, false},
 		{"a second line is not part of the value", "a", "a\nb=c", false},
+		{"a line break at the end counts", "a", "a\n", false},
 		{"nothing", "a", "", false},
 	}
 	for _, tt := range tests {
