@@ -82,3 +82,9 @@ func TestWithAndWithoutClusterID(t *testing.T) {
 	t.Run("each adds only the id", TestOwnLevelAddsOnlyTheClusterID)
 	t.Run("each is announced", TestOwnLevelsAreAnnouncedInOrder)
 }
+
+func TestLevelOfKafkaDropsNoClusterID(t *testing.T) {
+	if BaseOfKIP1262.DropsClusterID(BaseOfKIP1262) {
+		t.Errorf("%v drops a cluster id that it does not have", BaseOfKIP1262)
+	}
+}

@@ -3,6 +3,7 @@ package features
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"maps"
 	"os"
 	"slices"
@@ -201,4 +202,10 @@ func jsonLines[T any](t *testing.T, path string) []T {
 		t.Fatalf("%s: %d lines, %v", path, len(all), err)
 	}
 	return all
+}
+
+func TestRequirementsOfAnUnknownFeature(t *testing.T) {
+	if _, err := Requirements(Level{"future.version", 0}); !errors.As(err, new(*UnsupportedFeatureError)) {
+		t.Errorf("got %v", err)
+	}
 }

@@ -23,7 +23,7 @@ func TestNamesOfNewerLevels(t *testing.T) {
 				t.Errorf("%q: Newer is %v, and MayBeIn(%s) is %v", c.name, e.Newer(), server, e.MayBeIn(server))
 			}
 		}
-		if e.MayBeIn("") {
+		if e.MayBeIn("") || e.MayBeIn("6.10-ccs") {
 			t.Errorf("%q may be in no server", c.name)
 		}
 	}
@@ -49,6 +49,14 @@ func TestUnstableLevelOfAFeature(t *testing.T) {
 		_, err := Resolve(choice)
 		if _, refused := errors.AsType[*UnstableLevelError](err); refused == unstable {
 			t.Errorf("unstable %v: %v", unstable, err)
+		}
+	}
+}
+
+func TestNewerLevel(t *testing.T) {
+	for v, want := range map[MetadataVersion]bool{Minimum - 1: false, LatestKafka: false, latestKafkaUnstable + 1: true} {
+		if got := v.Newer(); got != want {
+			t.Errorf("%v: %v", v, got)
 		}
 	}
 }

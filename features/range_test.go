@@ -23,6 +23,7 @@ func TestSupports(t *testing.T) {
 		{"our level, known no more", []Range{{ClusterIDName, 0, 0}, metadata(33)}, Level{MetadataVersionName, 1262}, false},
 		{"a feature that is not named, off", nil, Level{"group.version", 0}, true},
 		{"a feature that is not named", nil, Level{"group.version", 1}, false},
+		{"our number for another feature", Claims(false), Level{"group.version", 1262}, false},
 		{"below the range", []Range{metadata(33)}, Level{MetadataVersionName, 6}, false},
 	} {
 		if got := Supports(tt.ranges, tt.level); got != tt.want {
@@ -43,6 +44,10 @@ func TestIncludes(t *testing.T) {
 	} {
 		if got := tt.v.Includes(tt.other); got != tt.want {
 			t.Errorf("%v includes %v: %v", tt.v, tt.other, got)
+		}
+		l, other := Level{MetadataVersionName, int16(tt.v)}, Level{MetadataVersionName, int16(tt.other)}
+		if got := l.Includes(other); got != tt.want {
+			t.Errorf("%v includes %v: %v", l, other, got)
 		}
 	}
 }

@@ -11,7 +11,7 @@ func TestParseRelease(t *testing.T) {
 	for _, tt := range []struct{ version, want string }{
 		{"4.0.0", "4.0"}, {"4.0.1", "4.0"}, {"4.0", "4.0"}, {"3.9.1", "3.9"}, {"4.4.0", "4.4"}, {"4.3.12", "4.3"},
 		{"3.8.1", ""}, {"4.99.0", ""}, {"4", ""}, {"", ""}, {"4.0.", ""}, {"4.0.x", ""}, {"4.0.+1", ""}, {"4.0.0.0", ""},
-		{"4.0-IV3", ""}, {" 4.0", ""},
+		{"4.0-IV3", ""}, {" 4.0", ""}, {"4.0.0-ccs", ""},
 	} {
 		r, err := ParseRelease(tt.version)
 		if tt.want == "" {
@@ -50,6 +50,9 @@ func TestReleases(t *testing.T) {
 			before.DefaultVersion(true) > r.DefaultVersion(true) { // a release may add no unstable level
 			t.Errorf("%v is not newer than %v", r, before)
 		}
+		if !before.Before(r) || r.Before(before) {
+			t.Errorf("Before does not put %v before %v", before, r)
+		}
 		for name, n := range before.features {
 			if f, ok := Lookup(name); !ok || r.features[name].production < n.production || n.unstable > f.LatestLevel() {
 				t.Errorf("%v: %s is at %+v, in %v at %+v", r, name, r.features[name], before, n)
@@ -74,6 +77,10 @@ func TestWhatServersDoNotTake(t *testing.T) {
 			"share.version=2 is too new for servers of Kafka 4.3; they support up to share.version=1"},
 		{"a requirement of that release", "4.0", Choice{Release: 14},
 			"kraft.version=1 requires metadata.version=21 (3.9-IV0) or higher, not metadata.version=14 (3.6-IV2)"},
+		{"static voters do not have that requirement", "4.0", Choice{Release: 14, StaticVoters: true}, ""},
+		{"an invalid metadata.version is the only error", "4.0",
+			Choice{Release: 99, Features: []Level{{"eligible.leader.replicas.version", 1}}},
+			text(&UnknownLevelError{Level{MetadataVersionName, 99}})},
 		{"a requirement that a later release dropped", "4.1", Choice{Release: 14},
 			""},
 		{"an unknown level", "4.0", Choice{Default: 25, Features: []Level{{"group.version", 9}}},
@@ -151,5 +158,16 @@ func TestUnknownServerGetsTheLevelsOf44(t *testing.T) {
 	got, err := Resolve(Choice{Default: DefaultVersion(true, false)})
 	if err != nil || fmt.Sprint(got.Records) != want {
 		t.Errorf("the levels are %v, %v; want %s", got.Records, err, want)
+	}
+}
+
+func TestReleaseSupports(t *testing.T) {
+	for l, want := range map[Level]bool{
+		{MetadataVersionName, 21}: true, {MetadataVersionName, 22}: false,
+		{KRaftVersionName, 1}: true, {"group.version", 1}: false,
+	} {
+		if got := OldestRelease().Supports(l, false); got != want {
+			t.Errorf("%v: %v", l, got)
+		}
 	}
 }
