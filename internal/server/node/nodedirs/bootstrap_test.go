@@ -59,6 +59,9 @@ func TestReadBootstrap(t *testing.T) {
 		{reason: "a zero checkpoint without metadata.version", zero: snapshotFile(t, user),
 			err: []string{"no metadata.version", zeroPath}},
 		{reason: "a bootstrap.checkpoint without metadata.version", old: bare, err: []string{"no metadata.version", oldPath}},
+		{reason: "only another feature", zero: snapshotFile(t, snapshot.FeatureLevel("group.version", 1)),
+			err: []string{"no metadata.version", zeroPath}},
+		{reason: "a copy of the zero checkpoint", zero: whole, old: whole, zeroLen: 3, oldLen: 3},
 		{reason: "both corrupt", zero: "x", old: "x", err: []string{zeroPath, oldPath}},
 	}
 	for _, test := range tests {
@@ -134,6 +137,7 @@ func TestVotersOfRecoveredLog(t *testing.T) {
 			true, false},
 		{"a voter whose directory is another", controllerOn("/d1"),
 			control(elected, raft.KRaftVersion{Version: 1}, voters(dirID(dirC))), false, false},
+		{"a static voter with a snapshot", voterOn("/d1"), raft.Recovered{Snapshots: []raft.Snapshot{{}}}, true, false},
 		{"a voter by its snapshot", controllerOn("/d1"), snapshot, true, false},
 		{"a voter that was removed behind the snapshot", controllerOn("/d1"),
 			raft.Recovered{Snapshots: snapshot.Snapshots,

@@ -2,12 +2,15 @@ package nodedirs
 
 import (
 	"errors"
+	"io/fs"
 	"maps"
 	"strings"
 	"syscall"
 	"testing"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
@@ -31,6 +34,8 @@ func TestLostLog(t *testing.T) {
 	own, earlier := metaProperties(1, clusterA, dirA), metaProperties(1, clusterA, dirB)
 	only, several, dynamic, observer := voterOn("/d1"), oneOfThreeOn("/d1"), controllerOn("/d1"), oneOfThreeOn("/d1")
 	observer.StaticVoters = observer.StaticVoters[1:]
+	of44 := snapshotFile(t, snapshot.FeatureLevel("metadata.version", 33))
+	lateID := metaProperties(2, clusterA, dirA)
 	for _, test := range []struct {
 		reason string
 		s      Config
@@ -51,6 +56,12 @@ func TestLostLog(t *testing.T) {
 		{"format gave the id to a voter that had only voted", several,
 			files{properties: metaProperties(2, clusterA, dirA)}, false},
 		{"marked before a downgrade", several, files{bootstrap: "x", marker: metaProperties(2, clusterA, dirA)}, true},
+		{"just formatted for Kafka 4.4", only, files{zeroFile: of44}, false},
+		{"only the copy of the zero checkpoint is left", only, files{bootstrap: of44}, true},
+		{"format gave the id before the first start", only, files{properties: lateID, zeroFile: of44}, false},
+		{"the same after an election", only,
+			files{properties: lateID, zeroFile: of44, partitionDir + "/quorum-state": quorumStateAt(1)}, true},
+		{"a broker", brokerOn("/d1"), files{marker: own}, false},
 		{"no voter", observer, files{marker: own}, false},
 		{"marked, and the voters were in the log", dynamic, files{marker: own}, true},
 		{"formatted again to join", dynamic, files{marker: earlier}, false},
@@ -123,5 +134,39 @@ func TestMarkLogIsInterruptedAnywhere(t *testing.T) {
 				t.Fatalf("step %d, %s: %v", step, crashed.LastStep(), err)
 			}
 		}
+	}
+}
+
+func TestCheckFindsALostLog(t *testing.T) {
+	own := metaProperties(1, clusterA, dirA)
+	d := files{"/d1/meta.properties": own, "/d1/" + logdir.MarkerName: own, firstSegment: ""}.disk(t)
+	for fix, s := range map[string]Config{
+		logdir.FixLostOnlyLog:         voterOn("/d1"),
+		logdir.FixLostVoterLog("/d1"): oneOfThreeOn("/d1"),
+	} {
+		err := Check(d, s, &raft.Recovered{}, quiet)
+		if p, ok := errors.AsType[*problem.Problem](err); !ok || !strings.HasPrefix(p.Fix, fix) {
+			t.Errorf("got %#v, want the fix %q", p, fix)
+		}
+		if err := Check(d, s, &raft.Recovered{LogEnd: 1}, quiet); err != nil {
+			t.Errorf("with a record: %v", err)
+		}
+	}
+}
+
+// The disk may only be unmounted, so the refusal must not advise emptying the other directories.
+func TestMissingMetadataDirectoryIsNoLostLog(t *testing.T) {
+	own := metaProperties(1, clusterA, dirB)
+	d := files{"/d2/meta.properties": own, "/d2/" + logdir.MarkerName: own}.disk(t)
+	if _, _, err := openOn(d, voterOn("/d1", "/d2")); err == nil || isLostLog(err) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestBrokerWritesNoMarker(t *testing.T) {
+	d := files{"/d1/meta.properties": metaProperties(1, clusterA, dirA)}.disk(t)
+	mustOpen(t, d, brokerOn("/d1")).MarkLog()
+	if _, err := logdir.ReadMarker(d, "/d1"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("got %v", err)
 	}
 }

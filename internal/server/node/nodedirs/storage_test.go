@@ -23,6 +23,7 @@ import (
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/storage/logdir"
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )
@@ -197,6 +198,8 @@ func TestStorageIsRefused(t *testing.T) {
 			[]string{"/d2/__cluster_metadata-0", "the metadata directory is /d1", "set metadata.log.dir to /d2"}},
 		{"the metadata log elsewhere, nothing formatted", controllerOn("/d1", "/d2"),
 			files{"/d2/__cluster_metadata-0/": ""}, nil, []string{"the metadata directory is /d1"}},
+		{"a file in a data directory is named like the log", brokerOn("/d1", "/d2"),
+			files{"/d1/meta.properties": formatted, "/d2/__cluster_metadata-0": ""}, nil, []string{"/d2/__cluster_metadata-0"}},
 		{"a partition of a topic", brokerOn("/d1"), files{"/d1/meta.properties": formatted, "/d1/my-topic-12/": ""}, nil,
 			[]string{"/d1/my-topic-12", "cannot store topics"}},
 		{"a partition that was to be deleted", brokerOn("/d1"),
@@ -218,10 +221,10 @@ func TestStorageIsRefused(t *testing.T) {
 			[]string{"Invalid cluster.id in: /d2/meta.properties. Expected " + clusterA + ", but read " + clusterB}},
 		{"a cloned disk", brokerOn("/d1", "/d2"),
 			files{"/d1/meta.properties": formatted, "/d2/meta.properties": formatted}, nil,
-			[]string{"Duplicate directory ID " + dirA, "/d1 and /d2"}},
+			[]string{"Duplicate directory ID " + dirA, "/d1 and /d2", logdir.FixCopiedDirectory}},
 		{"a reserved directory id", brokerOn("/d1"),
 			files{"/d1/meta.properties": metaProperties(1, clusterA, "AAAAAAAAAAAAAAAAAAAAAQ")}, nil,
-			[]string{"Invalid reserved directory ID"}},
+			[]string{"Invalid reserved directory ID", logdir.FixReservedID}},
 		{"a file from before KRaft", brokerOn("/d1"),
 			files{"/d1/meta.properties": "version=0\nbroker.id=1\ncluster.id=" + clusterA + "\n"}, nil,
 			[]string{"/d1/meta.properties has version 0", "migrate"}},
@@ -487,6 +490,7 @@ func TestWipeMetadataLog(t *testing.T) {
 		"leader-epoch-checkpoint", "partition.metadata", "quorum-state", "quorum-state.tmp",
 	}
 	f := files{"/d1/meta.properties": metaProperties(2, "", dirA), zero: "zero", logPath + "notes": "mine"}
+	f[logPath+"saved.log/"] = ""
 	for _, name := range gone {
 		f[logPath+name] = "x"
 	}
@@ -503,8 +507,8 @@ func TestWipeMetadataLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(entries) != 2 || entries[0].Name() != "00000000000000000000-0000000000.checkpoint" ||
-		entries[1].Name() != "notes" {
+	if len(entries) != 3 || entries[0].Name() != "00000000000000000000-0000000000.checkpoint" ||
+		entries[1].Name() != "notes" || entries[2].Name() != "saved.log" {
 		t.Errorf("left is %v, expected the zero checkpoint and what is none of ours", entries)
 	}
 	stored(t, left, "/d1")
@@ -590,4 +594,27 @@ func TestStorageIsLocked(t *testing.T) {
 		t.Fatalf("after its end: %v", err)
 	}
 	st.Close()
+}
+
+func TestOnlyALinkToADirectoryIsASubdirectory(t *testing.T) {
+	for target, refused := range map[string]bool{t.TempDir(): true, logdir.LockFile: false, "missing": false} {
+		dir := t.TempDir()
+		if err := os.Symlink(target, filepath.Join(dir, "link")); err != nil {
+			t.Fatal(err)
+		}
+		st, _, err := openOn(disk.OS, brokerOn(dir))
+		if err == nil {
+			st.Close()
+		}
+		if (err != nil) != refused {
+			t.Errorf("%s: got %v", target, err)
+		}
+	}
+}
+
+func TestNodeWithASegmentIsNotAdvisedToFormat(t *testing.T) {
+	_, _, err := openOn(files{firstSegment: "x"}.disk(t), controllerOn("/d1"))
+	if p, ok := errors.AsType[*problem.Problem](err); !ok || strings.Contains(p.Fix, "was interrupted") {
+		t.Errorf("got %#v", err)
+	}
 }

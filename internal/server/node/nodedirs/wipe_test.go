@@ -2,11 +2,13 @@ package nodedirs
 
 import (
 	"errors"
+	"syscall"
 	"testing"
 
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/raftlog"
 	"kstorage/internal/testing/crashdisk"
 )
@@ -131,6 +133,85 @@ func TestInterruptedWipeResumes(t *testing.T) {
 			if r, err := start(d.Restart(seed)); err != nil || !isBlank(r) {
 				t.Fatalf("killed at step %d, %s, seed %d: %+v, %v", step, d.LastStep(), seed, r, err)
 			}
+		}
+	}
+}
+
+// batchAt returns a segment with one record.
+func batchAt(offset int64, epoch int32) string {
+	header := record.BatchHeader{BaseOffset: offset, LeaderEpoch: epoch}
+	return string(record.AppendBatch(nil, header, record.Entry{Value: snapshot.Encode(&record.NoOp{})}))
+}
+
+func quorumStateAt(epoch raft.Epoch) string {
+	state := raft.NoQuorumState()
+	state.Epoch = epoch
+	return string(raftlog.AppendQuorumState(nil, state))
+}
+
+func TestObserverKeepsItsLogOnlyWithAClusterID(t *testing.T) {
+	const laterSnapshot = partitionDir + "/00000000000000000000-0000000001.checkpoint"
+	for name, content := range (files{
+		firstSegment:                   batchAt(0, 0),
+		partitionDir + "/quorum-state": quorumStateAt(3),
+		laterSnapshot:                  emptySnapshot(t, snapshot.Header{LeaderEpoch: 1}),
+	}) {
+		for _, id := range []string{"", clusterA} {
+			d := files{"/d1/meta.properties": metaProperties(2, id, dirA), name: content}.disk(t)
+			if _, err := mustOpen(t, d, brokerOn("/d1")).OpenLog(); err != nil {
+				t.Fatal(err)
+			}
+			if left, _ := d.ReadFile(name); (string(left) == content) != (id != "") {
+				t.Errorf("cluster id %q: %s has %q", id, name, left)
+			}
+		}
+	}
+}
+
+func TestFirstStartWipesNothing(t *testing.T) {
+	d := failingCalls{crashdisk.New(), faults{"Remove " + firstSegment: syscall.EIO}}
+	if _, err := mustOpen(t, d, brokerOn("/d1")).OpenLog(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestStartStopsAtAnOldLogThatItCannotRemove(t *testing.T) {
+	d := files{"/d1/meta.properties": metaProperties(2, "", dirA), firstSegment: batchAt(0, 1)}.disk(t)
+	st := mustOpen(t, failingCalls{d, faults{"Remove " + firstSegment: syscall.EIO}}, brokerOn("/d1"))
+	if _, err := st.OpenLog(); !errors.Is(err, syscall.EIO) {
+		t.Errorf("got %v", err)
+	}
+	for fault, want := range map[error]error{syscall.EIO: syscall.EIO, syscall.ENOENT: nil} {
+		st.fs = failingCalls{d, faults{"ReadDir " + partitionDir: fault}}
+		if err := st.WipeMetadataLog(); !errors.Is(err, want) {
+			t.Errorf("the list fails with %v: got %v", fault, err)
+		}
+	}
+}
+
+// Without the snapshot, the remaining segment would look like a log that has lost its beginning.
+func TestWipeRemovesTheSnapshotLast(t *testing.T) {
+	const segment = partitionDir + "/00000000000000000005.log"
+	const covering = partitionDir + "/00000000000000000006-0000000001.checkpoint"
+	d := files{"/d1/meta.properties": metaProperties(2, "", dirA), segment: "x", covering: "x"}.disk(t)
+	st := mustOpen(t, failingCalls{d, faults{"Remove " + segment: syscall.EIO}}, brokerOn("/d1"))
+	if err := st.WipeMetadataLog(); !errors.Is(err, syscall.EIO) {
+		t.Errorf("got %v", err)
+	}
+	if _, err := d.Stat(covering); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestEachFailureAroundAWipeStopsTheStart(t *testing.T) {
+	for step, faulted := 1, true; faulted; step++ {
+		d := files{"/d1/meta.properties": metaProperties(2, "", dirA), firstSegment: batchAt(0, 1)}.disk(t)
+		st := mustOpen(t, d, brokerOn("/d1"))
+		d.FailAt(d.Steps()+step, syscall.EIO)
+		_, err := st.OpenLog()
+		faulted = d.Faulted()
+		if errors.Is(err, syscall.EIO) != faulted {
+			t.Errorf("step %d: got %v", step, err)
 		}
 	}
 }
