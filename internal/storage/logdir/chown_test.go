@@ -57,6 +57,8 @@ func TestFixOwnerChangesOnlyKafkaFiles(t *testing.T) {
 		{"unlisted", unlisted{disk.OS}, kafka + "pg/base", "./"},
 		{"new volume", disk.OS, "lost+found/1", "./kafka/"},
 		{"foreign directory", disk.OS, "pg/base", noCommand},
+		{"used volume", disk.OS, "lost+found/1 pg/base", noCommand},
+		{"copy of a partition", disk.OS, kafka + "backup/partition.metadata", noCommand},
 		{"foreign file", disk.OS, "NOT_MOUNTED", noCommand},
 		{"shared", disk.OS, kafka + "pg/base dump.rdb", noCommand},
 		{"named like a partition", disk.OS, kafka + "postgres-15/base", noCommand},
@@ -137,5 +139,20 @@ func TestNoNewLogDirectoryInPlaceOfKafkaFiles(t *testing.T) {
 		if len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("%s: got %q, want %q", files, got, want)
 		}
+	}
+}
+
+func TestNoAdviceToMoveHarmlessEntries(t *testing.T) {
+	for _, names := range []string{"notes", "lost+found", "orders-0/0.log"} {
+		dirs := []string{volumeWith(t, names)}
+		if got := append(Hazards(disk.OS, dirs), NewBrokerHazards(disk.OS, dirs)...); got != nil {
+			t.Errorf("%s: got %q", names, got)
+		}
+	}
+}
+
+func TestFixOwnerCreatesAMissingDirectory(t *testing.T) {
+	if fix := FixOwner(disk.OS, filepath.Join(t.TempDir(), "new")); !strings.Contains(fix, "mkdir") {
+		t.Error(fix)
 	}
 }
