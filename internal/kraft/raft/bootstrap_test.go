@@ -128,6 +128,8 @@ func TestBootstrap(t *testing.T) {
 	kafka := &ApiVersionsResponse{MinMetadataVersion: 7, MaxMetadataVersion: 33}
 	ours := &ApiVersionsResponse{MinMetadataVersion: 7, MaxMetadataVersion: 33, MaxClusterIDLevel: 1262}
 	old := &ApiVersionsResponse{MinMetadataVersion: 7, MaxMetadataVersion: 30}
+	future := &ApiVersionsResponse{MinMetadataVersion: 34, MaxMetadataVersion: 40}
+	failed := &ApiVersionsResponse{Code: InvalidRequest}
 	type peer struct {
 		versions *ApiVersionsResponse // nil: refuses connections
 		id       *string              // of its Fetch
@@ -148,6 +150,8 @@ func TestBootstrap(t *testing.T) {
 		"one without an id, one down":             {false, peer{ours, nil}, peer{}, waits},
 		"two with another id, which cannot fetch": {true, peer{ours, &other}, peer{ours, &other}, waits},
 		"one does not know the cluster id":        {true, peer{ours, &c}, peer{kafka, &c}, refused},
+		"one has dropped the level":               {false, peer{ours, &c}, peer{future, &c}, refused},
+		"one responds with an error":              {false, peer{ours, &c}, peer{failed, &c}, granted},
 		"one does not know the level":             {false, peer{ours, &c}, peer{old, &c}, refused},
 	} {
 		l := roles["leader"](t)
@@ -201,5 +205,180 @@ func TestVoterMustKnowTheVeryLevelThatCarriesTheID(t *testing.T) {
 		if got := request.levelSupportedBy(&ApiVersionsResponse{MaxClusterIDLevel: known}); got != want {
 			t.Errorf("a voter that knows up to %d: %v", known, got)
 		}
+	}
+}
+
+// bootstrapping is a leader of three voters that has asked whether it may bootstrap the cluster at level 33.
+type bootstrapping struct {
+	*lone
+	leader *leader
+}
+
+func newBootstrapping(t *testing.T) bootstrapping {
+	l := roles["leader"](t)
+	l.ask(&BootstrapRequest{Epoch: 3, Level: 33})
+	return bootstrapping{l, l.core.role.(*leader)}
+}
+
+func (b bootstrapping) knowsUpTo(id NodeID, level int16) {
+	b.leader.recordVersions(b.core, id, &ApiVersionsResponse{MaxMetadataVersion: level})
+	b.step(Tick{})
+}
+
+func (b bootstrapping) fetchesAll(id NodeID) {
+	b.ask(&FetchRequest{ClusterID: new("C"), Replica: ReplicaKey{id, dirID(id, 1)}, Epoch: 3,
+		FetchOffset: b.core.log.end, LastFetchedEpoch: 3})
+}
+
+func (b bootstrapping) waits() bool { return b.leader.bootstrap != nil }
+
+func (b bootstrapping) isGranted() bool { return !b.waits() && b.core.Role() == Leader }
+
+func TestStaleAndRepeatedBootstrapRequestsAreRefused(t *testing.T) {
+	for epoch, l := range map[Epoch]*lone{2: roles["leader"](t), 3: newBootstrapping(t).lone} {
+		r, _ := l.ask(&BootstrapRequest{Epoch: epoch, Level: 33}).(*BootstrapResponse)
+		if r == nil || r.Code != NotLeaderOrFollower {
+			t.Errorf("epoch %d: got %+v", epoch, r)
+		}
+	}
+}
+
+func TestBootstrapWaitsBrieflyForASilentVoter(t *testing.T) {
+	for _, isDown := range []bool{false, true} {
+		b := newBootstrapping(t)
+		if isDown {
+			b.leader.recordVersions(b.core, 3, nil)
+		}
+		b.knowsUpTo(9, 30) // only a voter has a veto
+		b.knowsUpTo(2, 33)
+		b.fetchesAll(2)
+		if b.isGranted() != isDown {
+			t.Errorf("down %v: granted at once: %v", isDown, b.isGranted())
+		}
+		b.after(firstResponseMillis)
+		if !b.isGranted() {
+			t.Errorf("down %v: it is not granted after the wait", isDown)
+		}
+	}
+}
+
+func TestBootstrapWaitsForASilentVoterBesideOneThatIsDown(t *testing.T) {
+	l := newLone(t, func(cfg *Config, r *Recovered) {
+		for _, id := range []NodeID{4, 5} {
+			voter := Voter{Key: ReplicaKey{NodeID: id}, Endpoints: []Endpoint{testEndpoint(id)}}
+			cfg.StaticVoters = append(cfg.StaticVoters, voter)
+		}
+		r.QuorumState.Voted = ReplicaKey{NodeID: 1}
+	})
+	l.step(Tick{})
+	for _, id := range []NodeID{2, 3} {
+		l.step(Responded{l.sentVote(id), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
+	}
+	l.ask(&BootstrapRequest{Epoch: 3, Level: 33})
+	b := bootstrapping{l, l.core.role.(*leader)}
+	b.leader.recordVersions(b.core, 5, nil)
+	for _, id := range []NodeID{2, 3} {
+		b.knowsUpTo(id, 33)
+		b.fetchesAll(id)
+	}
+	if !b.waits() {
+		t.Error("the leader does not wait for node 4")
+	}
+}
+
+func TestVotersWithAVetoFetchTheLogFirst(t *testing.T) {
+	b := newBootstrapping(t)
+	b.knowsUpTo(2, 30)
+	b.knowsUpTo(3, 30)
+	b.fetchesAll(3)
+	if !b.waits() {
+		t.Error("the leader does not wait for node 2")
+	}
+	b.fetchesAll(2)
+	if !b.core.paused() {
+		t.Error("the request is not refused")
+	}
+}
+
+// Node 2 fetches, so that the leader keeps its quorum, but never reports its levels.
+func TestBootstrapIsRefusedAfterItsTimeout(t *testing.T) {
+	for name, change := range map[string]func(bootstrapping){
+		"too few responses": func(bootstrapping) {},
+		"an unformatted leader, and a veto of a voter that never fetches": func(b bootstrapping) {
+			b.core.cfg.Unformatted = true
+			b.knowsUpTo(3, 30)
+		},
+	} {
+		b := newBootstrapping(t)
+		change(b)
+		timeout := b.now + b.core.checkQuorumMillis()
+		b.after(firstResponseMillis)
+		b.fetchesAll(2)
+		if !b.waits() || b.leader.bootstrap.deadline(b.core) != timeout {
+			t.Errorf("%s: the leader does not wait until the timeout", name)
+		}
+		b.after(timeout - b.now)
+		if !b.core.paused() {
+			t.Errorf("%s: the request is not refused", name)
+		}
+	}
+}
+
+func TestEndOfThePause(t *testing.T) {
+	absent := func(bootstrapping) {}
+	fetched := func(b bootstrapping) { b.fetchesAll(3) }
+	responded := func(b bootstrapping) { b.knowsUpTo(3, 33) }
+	for name, c := range map[string]struct {
+		three     func(bootstrapping)
+		candidate member
+		ends      bool
+	}{
+		"a voter that was absent":    {absent, member{3, ""}, true},
+		"a voter that had fetched":   {fetched, member{3, "C"}, false},
+		"a voter that had responded": {responded, member{3, ""}, false},
+		"a voter with a new id":      {responded, member{3, "C"}, true},
+		"no voter":                   {absent, member{9, "C"}, false},
+	} {
+		b := newBootstrapping(t)
+		c.three(b)
+		b.knowsUpTo(2, 30)
+		b.fetchesAll(2)
+		b.ask(&VoteRequest{PreVote: true, ClusterID: &c.candidate.clusterID, Voter: noReplica,
+			Replica: ReplicaKey{NodeID: c.candidate.id}, ReplicaEpoch: 3})
+		if b.core.paused() == c.ends {
+			t.Errorf("%s: paused: %v", name, b.core.paused())
+		}
+		b.core.log.bootstrapState.Add(dataBatch(t, b.core.log.end, "version").Bytes)
+		if b.core.paused() {
+			t.Errorf("%s: the pause outlasts the bootstrap by another leader", name)
+		}
+	}
+}
+
+func TestVoterWithAnotherIDCannotFollow(t *testing.T) {
+	if request := (&BootstrapRequest{CarriesID: true}); request.acceptsClusterID("", "other") {
+		t.Error("a leader without an id counts a voter that has one")
+	}
+}
+
+func TestRemovedLeaderDoesNotCountItself(t *testing.T) {
+	l := newLone(t, func(cfg *Config, r *Recovered) {
+		dynamic(3)(cfg, r)
+		r.QuorumState.Voted = testVoter(1).Key
+	})
+	l.step(Tick{})
+	l.step(Responded{l.sentVote(2), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
+	l.syncAll()
+	b := bootstrapping{l, l.core.role.(*leader)}
+	b.fetchesAll(2)
+	b.fetchesAll(3)
+	b.ask(&RemoveVoterRequest{Voter: testVoter(1).Key})
+	b.fetchesAll(2) // the removal waits until the remaining voters have fetched again
+	b.fetchesAll(3)
+	b.ask(&BootstrapRequest{Epoch: 3, Level: 33})
+	b.leader.recordVersions(b.core, 3, nil)
+	b.knowsUpTo(2, 33)
+	if b.core.isVoter() || !b.waits() {
+		t.Errorf("voter: %v, waits for node 3: %v", b.core.isVoter(), b.waits())
 	}
 }
