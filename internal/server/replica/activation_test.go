@@ -2,12 +2,16 @@ package replica
 
 import (
 	"errors"
+	"io"
 	"os"
 	"strings"
 	"testing"
 
+	"kstorage/features"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 )
 
 // kafkaBatches returns the metadata records of a log of the cluster that Kafka 3.2 created, and their number.
@@ -40,8 +44,11 @@ func isOldVersion(err error) bool {
 }
 
 // lead elects the node, which has bootstrap records. It returns the first error.
-func (n *testNode) lead() (err error) {
-	r, err := record.Decode(level(33))
+func (n *testNode) lead() error { return n.leadAt(33) }
+
+// leadAt is lead with bootstrap records for a metadata.version.
+func (n *testNode) leadAt(version int16) error {
+	r, err := record.Decode(level(version))
 	n.must(err)
 	n.metadata.bootstrap.records = []record.Record{r}
 	n.must(n.consensus.Step(raft.Tick{}))
@@ -114,5 +121,127 @@ func TestMarkLog(t *testing.T) {
 	n.must(n.lead())
 	if storage.marks != 1 {
 		t.Errorf("%d marks", storage.marks)
+	}
+}
+
+func TestLogIsNotMarkedWithoutALevelOrAClusterID(t *testing.T) {
+	for id, value := range map[string][]byte{"": level(33), clusterA: snapshot.Encode(&record.NoOp{})} {
+		n := newTestNode(t, id, [][]byte{value})
+		storage := &markedStorage{Storage: n}
+		n.metadata.cfg.Storage = storage
+		n.metadata.host = &undecidedHost{testNode: n}
+		n.must(n.lead())
+		if storage.marks != 0 {
+			t.Errorf("cluster id %q: the log is marked", id)
+		}
+	}
+}
+
+// undecidedHost lets the test respond to each BootstrapRequest. The core of an only voter would grant it at once.
+type undecidedHost struct {
+	*testNode
+	requests []func(raft.Response) error
+	callErr  error // of each append
+}
+
+func (h *undecidedHost) CallAsync(_ raft.Request, done func(raft.Response) error) {
+	h.requests = append(h.requests, done)
+}
+
+func (h *undecidedHost) Call(q raft.Request) (raft.Response, error) {
+	if h.callErr != nil {
+		return nil, h.callErr
+	}
+	return h.testNode.Call(q)
+}
+
+func TestLeaderBootstrapsOnlyWithPermission(t *testing.T) {
+	for name, c := range map[string]struct {
+		code    raft.Code
+		callErr error
+		want    features.MetadataVersion
+	}{
+		"granted":          {raft.NoError, nil, 33},
+		"refused":          {raft.NotLeaderOrFollower, nil, 0},
+		"the append fails": {raft.NoError, errors.New("stopped"), 0},
+	} {
+		n := newTestNode(t, clusterA)
+		host := &undecidedHost{testNode: n, callErr: c.callErr}
+		n.metadata.host = host
+		n.must(n.lead())
+		n.must(n.metadata.Apply(n.metadata.loader.committed))
+		if len(host.requests) != 1 {
+			t.Fatalf("%s: the leader asks %d times", name, len(host.requests))
+		}
+		err := host.requests[0](&raft.BootstrapResponse{Code: c.code})
+		n.settle()
+		if got := n.Load().Image.MetadataVersion(); got != c.want || !errors.Is(err, c.callErr) {
+			t.Errorf("%s: error %v, metadata.version %v", name, err, got)
+		}
+	}
+}
+
+func TestLeaderThatCannotBootstrapStops(t *testing.T) {
+	forbidden := &problem.Problem{What: "no bootstrap"}
+	for name, c := range map[string]struct {
+		clusterID   string
+		version     int16
+		noBootstrap error
+	}{
+		"its host forbids it":             {clusterA, 33, forbidden},
+		"a level that needs a cluster id": {"", 33, nil},
+		"an unknown level":                {clusterA, 99, nil},
+	} {
+		n := newTestNode(t, c.clusterID)
+		n.metadata.cfg.NoBootstrap = c.noBootstrap
+		err := n.leadAt(c.version)
+		if !errors.As(err, new(*problem.Problem)) || n.Load().Image.MetadataVersion() != 0 {
+			t.Errorf("%s: error %v, metadata.version %v", name, err, n.Load().Image.MetadataVersion())
+		}
+		n.metadata.Deactivate() // as the host does when the node stops
+	}
+}
+
+func TestLeaderOfAnExistingClusterNeedsNoPermission(t *testing.T) {
+	n := newTestNode(t, clusterA, [][]byte{level(33)})
+	n.metadata.cfg.NoBootstrap = errors.New("no bootstrap")
+	if err := n.lead(); err != nil || !n.metadata.isActive() {
+		t.Errorf("error %v, active %v", err, n.metadata.isActive())
+	}
+}
+
+func TestLeaderStopsWithoutARandomClusterID(t *testing.T) {
+	n := newTestNode(t, "")
+	n.metadata.cfg.Controller.Random = strings.NewReader("")
+	if err := n.leadAt(int16(features.KIP1262)); !errors.Is(err, io.EOF) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestOnlyALeaderWithAStartedEpochIsActive(t *testing.T) {
+	for _, e := range []raft.LeaderChanged{
+		{LeaderID: 2, Epoch: 1, StartOffset: 0},
+		{LeaderID: 1, Epoch: 1, StartOffset: raft.Unknown},
+	} {
+		n := newTestNode(t, clusterA, [][]byte{level(33)})
+		n.must(n.metadata.Apply(raft.Committed{HighWatermark: 1}))
+		n.must(n.metadata.Apply(e))
+		if n.metadata.isActive() {
+			t.Errorf("the node is active after %+v", e)
+		}
+	}
+}
+
+// The backlog of a follower may have the upgrade. A leader has loaded all records of earlier epochs.
+func TestOldClusterWithABacklog(t *testing.T) {
+	batches, end := kafkaBatches(t, "rolled.log")
+	for leader, stops := range map[raft.NodeID]bool{1: true, 2: false} {
+		n := newTestNode(t, clusterA, batches...)
+		n.must(n.metadata.Apply(raft.Committed{HighWatermark: end, Behind: true}))
+		n.metadata.loader.committed = raft.Committed{HighWatermark: end + 1}
+		err := n.metadata.Apply(raft.LeaderChanged{LeaderID: leader, Epoch: 1, StartOffset: end - 1})
+		if isOldVersion(err) != stops {
+			t.Errorf("leader %d: got %v", leader, err)
+		}
 	}
 }
