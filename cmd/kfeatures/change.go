@@ -50,8 +50,8 @@ func (s *session) upgradeCommand(cluster *cli.ClusterOptions) *urfave.Command {
 		Description: fmt.Sprintf(`Every node of the cluster must support the new levels. If the command fails, its output
 says which levels were raised anyway: Kafka 3.9 accepts or refuses each feature separately.
 
-In scripts and CI, end a roll with kstorage status --partitions --wait, and then with --latest --at-least RELEASE
---wait. Exit code 0 then means that the nodes report the metadata.version of that release, or a newer one.
+In scripts and CI, end a roll with kstorage status --partitions --wait, and then kfeatures upgrade --latest --at-least
+RELEASE --wait. Exit code 0 then means that the nodes report the metadata.version of that release, or a newer one.
 
 --latest raises metadata.version, and each feature that has a higher default in the new release. It does not
 change kraft.version, or features that you have disabled. It skips eligible leader replicas if that feature might
@@ -59,14 +59,14 @@ lower a broker's min.insync.replicas. Without --at-least, its exit code is also 
 it warns, and goes to the newest release that all nodes support.
 
 --release-version asks for all levels of a release, as Kafka's tool does. That can make a static quorum dynamic,
-and lower min.insync.replicas. If the cluster is still below metadata.version 3.7-IV0, it can stop standby
-controllers that run an older release. The command only warns of these effects, so try it with --dry-run first.
-It can also skip kraft.version, say why, and exit with 0. The quorum then stays static.
+and lower min.insync.replicas. If the cluster is still below metadata.version 3.7-IV0, standby controllers that run an
+older release can crash. The command only warns of these effects, so try it with --dry-run first. If the voters are not
+ready for a dynamic quorum, the command can skip kraft.version, say why, and exit with 0.
 
 A restarted node reports its new release after some seconds. So with --wait or --timeout, the command delays the
-upgrade until the voters report a release that is new enough, such as that of --at-least. It does not delay it for
-other nodes, or for a voter that it sees still running the old release. Without --wait and --timeout, --feature and
---release-version wait up to 10s for a voter that the leader has not heard from yet.
+upgrade until the voters report a release that is new enough, such as that of --at-least. It stops waiting if a
+non-voter blocks the upgrade, or if it sees that a voter has not been restarted with the new release. Without --wait and
+--timeout, --feature and --release-version wait up to 10s for a voter that the leader has not heard from yet.
 
 The upgrade to %s commits the cluster id to the metadata log, as a ClusterIdRecord. New nodes then learn
 the id, and need no format.

@@ -116,8 +116,8 @@ kstorage format %[1]s --no-initial-controllers [OPTIONS]`, s.fileUsage()),
 		),
 		Description: optionalID +
 			`For a server older than Apache Kafka 4.4, pass --kafka-version and --cluster-id. Choosing an older
-metadata.version is not enough. You can omit --kafka-version with --auto or --cluster-id-from-quorum, or if
-kstorage is in that Kafka's bin directory.
+metadata.version is not enough. If kstorage is in that Kafka's bin directory, you can omit --kafka-version. With --auto
+or --cluster-id-from-quorum, you need neither option.
 
 For Kafka 4.4, a controller's first voters, feature levels and users go into one file, the zero checkpoint.
 The command removes an old bootstrap.checkpoint from the directories that it formats.

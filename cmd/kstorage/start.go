@@ -77,8 +77,7 @@ is a JSON document. SIGTERM or SIGINT stops the node cleanly. It stores no topic
 Kafka brokers.
 
 Pass --auto or --standalone, or format the node before its first start. In a cluster that was formatted
-without a cluster id, a kstorage node that joins later needs neither, because it learns the id from the
-quorum.
+without a cluster id, a kstorage node that joins later needs no formatting, because it learns the id from the quorum.
 
 Example:
   kstorage start --auto server.properties
