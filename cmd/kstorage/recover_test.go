@@ -18,9 +18,11 @@ func TestPlanNamesOldControllers(t *testing.T) {
 }
 
 func TestPlanNamesRestartedBrokersAndStrays(t *testing.T) {
-	plan := &recovery.Plan{From: &storedlog.Copy{}, Restarted: []int32{4, 5}, Strays: []string{"orders-0"}}
+	plan := &recovery.Plan{
+		From: &storedlog.Copy{}, Restarted: []int32{4, 5}, Silent: []int32{6}, Strays: []string{"orders-0"},
+	}
 	text := planText(&recovery.Result{Plan: plan, Survey: &recovery.Survey{}}, 1)
-	for _, want := range []string{"Brokers 4,5 have restarted", "give them up: orders-0.", "a newer copy"} {
+	for _, want := range []string{"Brokers 4,5 have restarted", "If broker 6 has restarted", "orders-0", "a newer copy"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("want %q in\n%s", want, text)
 		}

@@ -99,6 +99,10 @@ func offlineText(r *recovery.Result, self int32) string {
 			"Brokers %s have restarted during the outage, and may have lost records. Stop them"), problem.IDs(r.Restarted))
 		fmt.Fprintf(&b, " after you confirm this plan,\nand before node %d starts.\n", self)
 	}
+	if len(r.Silent) > 0 {
+		fmt.Fprintf(&b, "If %s %s has restarted during the outage, stop it before node %d starts.\n",
+			problem.ForCount(r.Silent, "broker", "one of the brokers"), problem.IDs(r.Silent), self)
+	}
 	if len(r.Offline) > 0 {
 		fmt.Fprintf(&b, "After the start of node %d, %s will be offline: %s.\n",
 			self, problem.Counted(len(r.Offline), "partition"), problem.Abbreviate(r.Offline, shownPartitions))

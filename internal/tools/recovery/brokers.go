@@ -254,7 +254,7 @@ func (s *Survey) refuseSilent(o Options) (problems []*problem.Problem) {
 	}
 	if len(others) > 0 {
 		who := problem.Named("broker", others)
-		problems = append(problems, newProblem(who+what, s.whySilent(others, o), fixSilent(others, o)))
+		problems = append(problems, newProblem(who+what, s.whySilent(others, o), s.fixSilent(others, o)))
 	}
 	return problems
 }
@@ -281,12 +281,15 @@ func explainRunning(ids []int32, o Options) (where, fix string) {
 }
 
 // fixSilent returns the fix for silent brokers that are not known to run.
-func fixSilent(ids []int32, o Options) string {
+func (s *Survey) fixSilent(ids []int32, o Options) string {
 	say := func(one, many string) string { return problem.ForCount(ids, one, many) }
-	return say("if it is starting or unreachable", "if they are starting or unreachable") +
-		", wait or repair the network, and run this command again\n" +
-		say("if it has crashed or lost power, do not start it", "if they have crashed or lost power, do not start them") +
-		" yet: the order of the starts decides which records survive\n" +
+	start := say("if it can run, start it", "if they can run, start them") +
+		" or repair the network, and run this command again\n"
+	if o.crashWarning(s.furthest().Image) != "" {
+		start = say("if it has crashed or lost power, do not start it", "if they have crashed or lost power, start none") +
+			" yet: the order of the starts decides which records survive\notherwise, " + start
+	}
+	return start +
 		say("if its disks can be read, ", "if their disks can be read, ") + fixCopy(ids) + "\n" +
 		say("only if all its disks are lost: ", "only if all their disks are lost: ") + o.lostDisksOption(ids...) + "\n" +
 		say("only if its metadata log is lost, but it may still have partitions: ",

@@ -285,3 +285,17 @@ func TestLoneVoter(t *testing.T) {
 		}
 	}
 }
+
+func TestFixHoldsCrashedBrokerOnlyIfItsStartCanDeleteRecords(t *testing.T) {
+	for holds, lostDisks := range map[bool][]int32{true: nil, false: {5}} {
+		d := crashdisk.New()
+		o := optionsOf(1)
+		o.Lost = []int32{5}
+		o.LostDisks = lostDisks
+		_, err := plan(t, d, o, bootstrapped(t).store(d, 1))
+		fix := printed(err)
+		if !strings.Contains(fix, "if it can run, start it") || strings.Contains(fix, "do not start it") != holds {
+			t.Errorf("lost disks %v: %s", lostDisks, fix)
+		}
+	}
+}

@@ -89,11 +89,11 @@ func offlineAfterStart(image *metadata.Image, o Options) (names []string) {
 
 // stopRestartedStep comes before the start of the controller. It leaves the condition to the operator, because a
 // silent broker may also have run all the time, or be stopped already.
-func (r roster) stopRestartedStep() Step {
-	stop := problem.ForCount(r.silent, "Stop broker %s if it has", "Stop each of the brokers %s that has")
+func stopRestartedStep(brokers []int32) Step {
+	stop := problem.ForCount(brokers, "Stop broker %s if it has", "Stop each of the brokers %s that has")
 	return Step{
-		NodeID: r.silent[0],
-		Text: fmt.Sprintf(stop, problem.IDs(r.silent)) + " restarted during the outage, and keep it stopped until a " +
+		NodeID: brokers[0],
+		Text: fmt.Sprintf(stop, problem.IDs(brokers)) + " restarted during the outage, and keep it stopped until a " +
 			"later step starts it. Otherwise a replica that has lost its newest records could become a leader.",
 	}
 }

@@ -133,6 +133,7 @@ type Plan struct {
 	Missing    []string // the replicas that the node has lost, if it still has others
 	Strays     []string // the partitions that the node has, and the recovered metadata lacks
 	Restarted  []int32  // the brokers that have started during the outage, and must stop before the node starts
+	Silent     []int32  // those that have not called, and must stop too if they have restarted
 	Offline    []string // the partitions that have no leader once the node runs
 	Unheard    []int32  // only if Recovered: brokers that may have newer metadata
 	Steps      []Step   // what is left to do afterwards
@@ -158,6 +159,9 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	if s.isRecovered(o) {
 		p.Recovered = true
 		p.Unheard = s.silentBrokers(o)
+		if awaitsFirstStart(from) {
+			p.Restarted = s.restartedBrokers(o)
+		}
 		p.Offline = offlineAfterStart(from.Image, o)
 		p.Steps = s.steps(o, from.Image, p.Offline)
 		return p, nil
@@ -182,6 +186,8 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	p.image = p.withoutLosses(from.Image, o.self(), missing)
 	p.Topics, p.Partitions = p.image.Topics()
 	p.Offline = offlineAfterStart(p.image, o)
+	isRestarted := func(id int32) bool { return slices.Contains(p.Restarted, id) }
+	p.Silent = slices.DeleteFunc(s.roster(o, p.image).stopsIfRestarted, isRestarted)
 	p.Steps = s.steps(o, p.image, p.Offline)
 	p.summary = s.summarize(o)
 	return p, nil

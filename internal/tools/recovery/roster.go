@@ -13,6 +13,8 @@ type roster struct {
 	running []int32 // they have called and need not stop, or a step before the elections starts their nodes
 	silent  []int32 // the others that are not declared lost, even with a copy; they may run, or have crashed
 
+	stopsIfRestarted []int32 // the silent ones, if the start of a broker can delete records
+
 	lostDisks election.Lost
 	brokers   shell.Target // the running ones come first
 	cluster   shell.Target // the recovered controller, or the brokers at a level at which it serves no tools
@@ -21,8 +23,9 @@ type roster struct {
 	needsFirstBroker bool
 }
 
-// roster takes the recovered metadata, and the voters that return before the elections.
-func (s *Survey) roster(o Options, image *metadata.Image, withDisk []peer) roster {
+// roster takes the recovered metadata.
+func (s *Survey) roster(o Options, image *metadata.Image) roster {
+	withDisk, _ := s.splitByDisk(s.formerVoters(o), o) // these voters return before the elections
 	r := roster{cluster: o.Arguments}
 	callers := s.brokersLeftRunning(o)
 	runsFromStart := func(id int32) bool { return slices.Contains(callers, id) || (id == o.self() && o.IsBroker) }
@@ -39,6 +42,9 @@ func (s *Survey) roster(o Options, image *metadata.Image, withDisk []peer) roste
 		default:
 			r.silent = append(r.silent, b.ID)
 		}
+	}
+	if o.crashWarning(image) != "" {
+		r.stopsIfRestarted = r.silent
 	}
 	r.lostDisks.AddBrokers(o.lostDisks(image)...)
 	r.brokers = election.Connection(image, o.BrokerListener, r.lostDisks, r.running)

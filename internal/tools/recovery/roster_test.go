@@ -207,15 +207,16 @@ func TestRestartedBrokersStopBeforeTheController(t *testing.T) {
 		heard     Hearing
 		copied    []int
 		lostDisks []int32
-		named     []int32 // in the plan
+		restarted []int32 // in the plan
+		silent    []int32 // in the plan
 		want      []string
 	}{
 		{name: "none has restarted", heard: afterRestartOf(), want: []string{startsFirst, leads, "Give node"}},
-		{name: "all have", heard: afterRestartOf(4, 5), named: []int32{4, 5},
+		{name: "all have", heard: afterRestartOf(4, 5), restarted: []int32{4, 5},
 			want: []string{"^Stop each of the brokers 4,5 that has restarted", startsNext, leads, elect, others}},
-		{name: "one has", heard: afterRestartOf(5), named: []int32{5},
+		{name: "one has", heard: afterRestartOf(5), restarted: []int32{5},
 			want: []string{"^Stop broker 5 if it has restarted", startsNext, leads, waitsForOne, elect, others}},
-		{name: "one is silent", heard: callsOf(4), copied: []int{5},
+		{name: "one is silent", heard: callsOf(4), copied: []int{5}, silent: []int32{5},
 			want: []string{"^Stop broker 5 if it has restarted", startsNext, leads, waitsForOne, elect, others}},
 		{name: "the last replica has restarted", heard: only4, lostDisks: []int32{5},
 			want: []string{startsFirst, leads, waitsForOne, elect, "Give node"}},
@@ -233,8 +234,8 @@ func TestRestartedBrokersStopBeforeTheController(t *testing.T) {
 			o.LostDisks = c.lostDisks
 			p := mustPlan(t, d, o, dirs...)
 			requireSteps(t, stepLines(p), c.want...)
-			if !slices.Equal(p.Restarted, c.named) {
-				t.Errorf("the plan names %v", p.Restarted)
+			if !slices.Equal(p.Restarted, c.restarted) || !slices.Equal(p.Silent, c.silent) {
+				t.Errorf("the plan names %v and %v", p.Restarted, p.Silent)
 			}
 		})
 	}
@@ -252,5 +253,9 @@ func TestRepeatedRunKnowsTheRestartedBrokers(t *testing.T) {
 	o.Heard = Hearing{}
 	requireSteps(t, stepLines(mustPlan(t, d, o, own)), "^Stop broker 4 if")
 	o.Heard.Fetchers = afterRestartOf(5).Fetchers[1:]
-	requireSteps(t, stepLines(mustPlan(t, d, o, own)), "^Stop each of the brokers 4,5 ")
+	p := mustPlan(t, d, o, own)
+	requireSteps(t, stepLines(p), "^Stop each of the brokers 4,5 ")
+	if !slices.Equal(p.Restarted, []int32{5}) {
+		t.Errorf("restarted: %v", p.Restarted)
+	}
 }

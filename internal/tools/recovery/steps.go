@@ -49,11 +49,10 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 		})
 	}
 
-	withDisk, empty := s.splitByDisk(voters, o)
-	r := s.roster(o, image, withDisk)
+	r := s.roster(o, image)
 	leftRunning := "the brokers"
-	if !hasRun && len(r.silent) > 0 && o.crashWarning(image) != "" {
-		steps = append(steps, r.stopRestartedStep())
+	if !hasRun && len(r.stopsIfRestarted) > 0 {
+		steps = append(steps, stopRestartedStep(r.stopsIfRestarted))
 		leftRunning = "any other broker"
 	}
 	start := fmt.Sprintf("Start node %d, and leave %s running.", o.self(), leftRunning)
@@ -83,6 +82,7 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 		steps = append(steps, s.firstBrokerStep(o, image, r))
 	}
 	// A voter that has its disk may have replicas too, so it returns before the elections.
+	withDisk, empty := s.splitByDisk(voters, o)
 	order := slices.Concat(withDisk, empty)
 	for _, p := range withDisk {
 		steps = append(steps, s.voterSteps(p, order, o, r.cluster)...)
