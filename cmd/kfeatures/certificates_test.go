@@ -76,18 +76,21 @@ func TestStepToHostThatTheCertificateLacks(t *testing.T) {
 	}
 }
 
-func TestStepThatNoCertificateHinders(t *testing.T) {
-	for name, c := range map[string]struct{ entries, advertised, certified []string }{
-		"both hosts are certified": {ipAddresses, threeMachines, slices.Concat(ipAddresses, threeMachines)},
-		"a lone voter":             {ipAddresses[:1], threeMachines[:1], ipAddresses},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withCertifiedVoters(t, c.entries, c.advertised, c.certified, func(t *testing.T, q *realQuorum, option string) {
-				q.startAll()
-				q.voters[0].kfeatures(c.entries, makeDynamic+" --dry-run"+option).require(t, 0, stepWarning)
-			})
-		})
-	}
+func TestStepWithBothHostsCertified(t *testing.T) {
+	both := slices.Concat(ipAddresses, threeMachines)
+	withCertifiedVoters(t, ipAddresses, threeMachines, both, func(t *testing.T, q *realQuorum, option string) {
+		q.startAll()
+		q.voters[0].kfeatures(ipAddresses, makeDynamic+" --dry-run"+option).require(t, 0, stepWarning)
+	})
+}
+
+// A lone voter keeps its quorum, but its brokers could not register at the stored address.
+func TestStepOfLoneVoterNeedsCertificateToo(t *testing.T) {
+	entry := ipAddresses[:1]
+	withCertifiedVoters(t, entry, threeMachines[:1], entry, func(t *testing.T, q *realQuorum, option string) {
+		q.startAll()
+		q.voters[0].kfeatures(entry, makeDynamic+option).require(t, 1, uncertified)
+	})
 }
 
 func TestStepOfVotersThatCheckNoHostNames(t *testing.T) {

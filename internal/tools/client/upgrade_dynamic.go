@@ -43,7 +43,7 @@ func (c *Cluster) askStep(ctx context.Context, request health.StepRequest) (heal
 		if err != nil || step.Obstacle() != "" {
 			return err
 		}
-		if c.checksCertificates(step) {
+		if c.checksCertificates() {
 			step.Uncertified = tryEach(ctx, step.Changes(), c.isUncertified)
 		}
 		unreached := tryEach(ctx, step.Replacements(), c.whyUnreached)
@@ -77,8 +77,8 @@ func tryEach[T any](
 
 // checksCertificates reports whether the voters use TLS with each other, and this client checks host names. The client
 // of a broker sees only the addresses of voters without TLS.
-func (c *Cluster) checksCertificates(step health.DynamicStep) bool {
-	if len(step.Entries) < 2 || !c.options.Controllers || !c.options.Settings.Security.ChecksNames() {
+func (c *Cluster) checksCertificates() bool {
+	if !c.options.Controllers || !c.options.Settings.Security.ChecksNames() {
 		return false
 	}
 	// The client may use a second listener. A first one without TLS would take a handshake for a request of 369 MB.

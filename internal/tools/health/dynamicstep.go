@@ -165,7 +165,7 @@ func (s DynamicStep) Warning(l features.Level) string {
 	reach := oneWay + ". The nodes then reach the voters at their advertised addresses"
 	if s.Advertised.IsUnknown() {
 		return fmt.Sprintf("%s, which this command cannot see. Each voter needs its own, at which all nodes reach it, "+
-			"such as its entry; to check that, run: %v", reach, s.statusCommand())
+			"such as the one in controller.quorum.voters; to check that, run: %v", reach, s.statusCommand())
 	}
 	var changes []string
 	for _, r := range s.Changes() {
