@@ -28,6 +28,7 @@ jobs:
             run: go test -timeout 3h ./internal/tools/election -run '^TestOutagesOf' -seed="$SEED" -outages=500000
           - name: property tests
             run: |
+              sudo apt-get update && sudo apt-get install -y zsh
               packages=$(git grep -l pgregory.net/rapid -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | xargs)
               make test-all RAPID_SEED="$SEED" PKG="$packages"
           - name: pairs of failures
@@ -123,6 +124,8 @@ jobs:
         with:
           go-version-file: .ci/.go-version
           check-latest: true
+      - name: Let the tests of a full disk mount it in a user namespace
+        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - name: Choose the seeds
         run: echo "SEED=$((GITHUB_RUN_NUMBER * 1000000))" | tee -a "$GITHUB_ENV"
       - run: ${{ matrix.run }}

@@ -65,7 +65,11 @@ func newVolume(t *testing.T, path string) (volume, error) {
 		return v, nil
 	}
 	t.Cleanup(func() { unix.Unmount(path, unix.MNT_DETACH) }) // it disappears with the process anyway
-	return v, unix.Mount("kstorage-test", path, "tmpfs", 0, fmt.Sprintf("size=%d", volumeBytes))
+	err := unix.Mount("kstorage-test", path, "tmpfs", 0, fmt.Sprintf("size=%d", volumeBytes))
+	if os.IsPermission(err) { // Ubuntu's AppArmor allows the namespace, but no mount in it
+		return volume{path: path}, nil
+	}
+	return v, err
 }
 
 // fill shrinks the file system until it has no free space.
