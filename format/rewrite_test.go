@@ -373,3 +373,13 @@ func TestOldBootstrapIsRemovedForAnUnknownServer(t *testing.T) {
 		}
 	}
 }
+
+// A broker of Kafka 4.4 gets no bootstrap metadata, so its format leaves the zero checkpoint alone.
+func TestZeroCheckpointOfBrokerIsRemovedOnlyForOlderServer(t *testing.T) {
+	for server, want := range map[string]string{"4.3": zeroFile, "4.4": ""} {
+		p := node{files: files{zeroFile: "old"}, change: all(asBroker, forServer(server))}.mustPlan(t)
+		if err := p.Apply(); err != nil || strings.Join(p.Removed, " ") != want {
+			t.Errorf("Kafka %s: it removes %v, want %q; %v", server, p.Removed, want, err)
+		}
+	}
+}
