@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"kstorage/features"
+	_ "kstorage/internal/testing/isolated"
 	"kstorage/metaprops"
 )
 
