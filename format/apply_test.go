@@ -118,7 +118,7 @@ func TestReplacedMeanwhile(t *testing.T) {
 	// A disk that has failed since is reported as such.
 	d := crashdisk.New()
 	p := mustPlan(t, standaloneOptions("/d1"), d)
-	p.disk = brokenDisk{d, map[string]error{"ReadDir /d1": syscall.EIO}}
+	p.disk = crashdisk.WithFaults(d, faults{"ReadDir /d1": syscall.EIO})
 	if err := p.Apply(); !isA[*DirError](err) || !errors.Is(err, syscall.EIO) {
 		t.Errorf("got %v", err)
 	}

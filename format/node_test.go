@@ -11,8 +11,7 @@ import (
 // files has the content of files by their paths. A path that ends with a slash is a directory.
 type files = map[string]string
 
-// faults has the errors of a brokenDisk.
-type faults = map[string]error
+type faults = crashdisk.Faults
 
 const (
 	zeroFile = metadataLog + checkpoint.ZeroName
@@ -47,7 +46,7 @@ func (n node) plan(t *testing.T) (*Plan, error) {
 	if n.change != nil {
 		n.change(&o)
 	}
-	return newPlan(o, brokenDisk{d, n.faults})
+	return newPlan(o, crashdisk.WithFaults(d, n.faults))
 }
 
 func (n node) mustPlan(t *testing.T) *Plan {

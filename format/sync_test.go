@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"kstorage/internal/base/disk"
+	"kstorage/internal/testing/crashdisk"
 )
 
 // A volume may be mounted in a file system without fsync. That excuses nothing that the run itself has changed.
@@ -29,7 +30,7 @@ func TestParentWithoutSync(t *testing.T) {
 			o := nodeOptions(c.dirs...)
 			o.ClusterID = ptr(storedID)
 			o.IgnoreFormatted = true
-			p, err := newPlan(o, brokenDisk{d, map[string]error{"SyncDir " + c.unsynced: cause}})
+			p, err := newPlan(o, crashdisk.WithFaults(d, faults{"SyncDir " + c.unsynced: cause}))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -48,7 +49,7 @@ func TestParentWithoutSync(t *testing.T) {
 func TestErrorNamesTheSync(t *testing.T) {
 	failure := &disk.SyncError{Dir: "/shared", FileSystem: "vboxsf", Err: syscall.EINVAL}
 	d := diskWith(t, map[string]string{"/shared/": ""})
-	p, err := newPlan(nodeOptions("/shared/data"), brokenDisk{d, map[string]error{"SyncDir /shared": failure}})
+	p, err := newPlan(nodeOptions("/shared/data"), crashdisk.WithFaults(d, faults{"SyncDir /shared": failure}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package format
 
 import (
 	"errors"
-	"io/fs"
 	"strings"
 	"syscall"
 	"testing"
@@ -10,76 +9,8 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/testing/crashdisk"
 )
-
-// brokenDisk is a disk on which some calls fail, by the method's name and the path.
-type brokenDisk struct {
-	disk.FS
-	errs map[string]error
-}
-
-func (b brokenDisk) fail(op, name string) error {
-	if err := b.errs[op+" "+name]; err != nil {
-		return &fs.PathError{Op: op, Path: name, Err: err}
-	}
-	return nil
-}
-
-func (b brokenDisk) ReadFile(name string) ([]byte, error) {
-	if err := b.fail("ReadFile", name); err != nil {
-		return nil, err
-	}
-	return b.FS.ReadFile(name)
-}
-
-func (b brokenDisk) Open(name string) (disk.Reader, error) {
-	if err := b.fail("Open", name); err != nil {
-		return nil, err
-	}
-	return b.FS.Open(name)
-}
-
-func (b brokenDisk) Stat(name string) (fs.FileInfo, error) {
-	if err := b.fail("Stat", name); err != nil {
-		return nil, err
-	}
-	return b.FS.Stat(name)
-}
-
-func (b brokenDisk) ReadDir(name string) ([]fs.DirEntry, error) {
-	if err := b.fail("ReadDir", name); err != nil {
-		return nil, err
-	}
-	return b.FS.ReadDir(name)
-}
-
-func (b brokenDisk) Access(name string) error {
-	if err := b.fail("Access", name); err != nil {
-		return err
-	}
-	return b.FS.Access(name)
-}
-
-func (b brokenDisk) SyncDir(name string) error {
-	if err := b.fail("SyncDir", name); err != nil {
-		return err
-	}
-	return b.FS.SyncDir(name)
-}
-
-func (b brokenDisk) LockDir(name string) (func(), error) {
-	if err := b.fail("LockDir", name); err != nil {
-		return nil, err
-	}
-	return b.FS.LockDir(name)
-}
-
-func (b brokenDisk) Lock(name string) (func(), error) {
-	if err := b.fail("Lock", name); err != nil {
-		return nil, err
-	}
-	return b.FS.Lock(name)
-}
 
 // A directory that cannot be used stops the run, unless it is one of the data directories of a node that is formatted.
 func TestUnusableDirectories(t *testing.T) {
@@ -147,7 +78,7 @@ func TestUnusableDirectories(t *testing.T) {
 					if isMetadata {
 						o.MetadataLogDir = path
 					}
-					p, err := newPlan(o, brokenDisk{diskWith(t, files), errs})
+					p, err := newPlan(o, crashdisk.WithFaults(diskWith(t, files), errs))
 					at := func(format string, args ...any) {
 						t.Helper()
 						t.Errorf("%s; metadata directory: %v, other is formatted: %v, -g: %v: "+format,
@@ -190,7 +121,7 @@ func TestAllDirectoriesUnusable(t *testing.T) {
 	}
 	// Directories that can be read but not written are no such case in Kafka's tool.
 	_, err = newPlan(nodeOptions("/d1"),
-		brokenDisk{diskWith(t, map[string]string{"/d1/": ""}), map[string]error{"Access /d1": syscall.EROFS}})
+		crashdisk.WithFaults(diskWith(t, map[string]string{"/d1/": ""}), faults{"Access /d1": syscall.EROFS}))
 	if dirErr, ok := errors.AsType[*DirError](err); !ok || isA[*UnusableError](err) ||
 		!strings.HasPrefix(dirErr.Error(), "cannot write to /d1: read-only file system for user id ") {
 		t.Errorf("got %v", err)
@@ -203,7 +134,7 @@ func TestLocked(t *testing.T) {
 		o := nodeOptions("/d1", "/d2")
 		o.MetadataLogDir = "/d2" // a new data directory would not need the lock of /d1
 		o.IgnoreFormatted = true
-		_, err := newPlan(o, brokenDisk{d, map[string]error{"Lock " + dir + "/.lock": disk.ErrLocked}})
+		_, err := newPlan(o, crashdisk.WithFaults(d, faults{"Lock " + dir + "/.lock": disk.ErrLocked}))
 		if dirErr, ok := errors.AsType[*DirError](err); !ok || !errors.Is(err, disk.ErrLocked) || dirErr.Dir != dir ||
 			dirErr.Path != dir+"/.lock" {
 			t.Errorf("got %v", err)
@@ -214,7 +145,7 @@ func TestLocked(t *testing.T) {
 			t.Fatal(err)
 		}
 		steps := d.Steps()
-		p.disk = brokenDisk{d, map[string]error{"Lock " + dir + "/.lock": disk.ErrLocked}}
+		p.disk = crashdisk.WithFaults(d, faults{"Lock " + dir + "/.lock": disk.ErrLocked})
 		if err := p.Apply(); !errors.Is(err, disk.ErrLocked) || d.Steps() > steps+3 {
 			t.Errorf("got %v, last step %s", err, d.LastStep())
 		}
@@ -240,12 +171,12 @@ func TestUnusableDirectoryForKafka(t *testing.T) {
 		o.Kafka = c.kafka
 		const warning = "Kafka would not start"
 
-		p, err := newPlan(o, brokenDisk{d, map[string]error{"Access /d2": syscall.EROFS}})
+		p, err := newPlan(o, crashdisk.WithFaults(d, faults{"Access /d2": syscall.EROFS}))
 		warns := err == nil && strings.Contains(p.Warnings[0], warning)
 		if isA[*DirError](err) != c.refuses || warns == c.refuses {
 			t.Errorf("%+v, empty: %+v, %v", c, p, err)
 		}
-		p, err = newPlan(o, brokenDisk{d, map[string]error{"ReadFile /d2/meta.properties": syscall.EIO}})
+		p, err = newPlan(o, crashdisk.WithFaults(d, faults{"ReadFile /d2/meta.properties": syscall.EIO}))
 		if err != nil || len(p.Skipped) != 1 || strings.Contains(p.Warnings[0], warning) {
 			t.Errorf("%+v, unreadable: %+v, %v", c, p, err)
 		}

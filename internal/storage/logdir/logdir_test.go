@@ -2,7 +2,6 @@ package logdir
 
 import (
 	"errors"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -45,56 +44,7 @@ func asError(failed *metaprops.DirError) error {
 	return failed
 }
 
-// faults has the errors of calls, by the method's name and the path, such as "Open /d1/file".
-type faults map[string]error
-
-// failingCalls is a disk on which single calls fail, also for root.
-type failingCalls struct {
-	disk.FS
-	faults faults
-}
-
-func (d failingCalls) ReadDir(name string) ([]fs.DirEntry, error) {
-	if err := d.faults["ReadDir "+name]; err != nil {
-		return nil, err
-	}
-	return d.FS.ReadDir(name)
-}
-
-func (d failingCalls) Lstat(name string) (fs.FileInfo, error) {
-	if err := d.faults["Lstat "+name]; err != nil {
-		return nil, err
-	}
-	return d.FS.Lstat(name)
-}
-
-func (d failingCalls) Remove(name string) error {
-	if err := d.faults["Remove "+name]; err != nil {
-		return err
-	}
-	return d.FS.Remove(name)
-}
-
-func (d failingCalls) SyncDir(name string) error {
-	if err := d.faults["SyncDir "+name]; err != nil {
-		return err
-	}
-	return d.FS.SyncDir(name)
-}
-
-func (d failingCalls) Lock(name string) (func(), error) {
-	if err := d.faults["Lock "+name]; err != nil {
-		return nil, err
-	}
-	return d.FS.Lock(name)
-}
-
-func (d failingCalls) LockDir(name string) (func(), error) {
-	if err := d.faults["LockDir "+name]; err != nil {
-		return nil, err
-	}
-	return d.FS.LockDir(name)
-}
+type faults = crashdisk.Faults
 
 // failEachStep requires that run reports the failure of each step. It returns the disk of the run without a failure.
 func failEachStep(t *testing.T, f files, run func(disk.FS) error) *crashdisk.Disk {
@@ -118,7 +68,7 @@ func TestMake(t *testing.T) {
 	if !isKnownToHave(d, "/a", "b") {
 		t.Error("the directory is not durable")
 	}
-	must(t, Make(failingCalls{d, faults{"SyncDir /": syscall.EACCES}}, "/a/c"))
+	must(t, Make(crashdisk.WithFaults(d, faults{"SyncDir /": syscall.EACCES}), "/a/c"))
 }
 
 func TestSettle(t *testing.T) {
@@ -133,7 +83,7 @@ func TestSettle(t *testing.T) {
 		{"/", syscall.EINVAL, nil},
 		{"/", syscall.EIO, syscall.EIO},
 	} {
-		d := failingCalls{files{"/d1/": ""}.disk(t), faults{"SyncDir " + c.dir: c.fault}}
+		d := crashdisk.WithFaults(files{"/d1/": ""}.disk(t), faults{"SyncDir " + c.dir: c.fault})
 		if err := asError(Settle(d, "/d1")); !errors.Is(err, c.want) {
 			t.Errorf("%+v: got %v", c, err)
 		}
@@ -150,7 +100,7 @@ func TestLockBesideNode(t *testing.T) {
 		"another run of format": {faults{"LockDir /d1": disk.ErrLocked}, disk.ErrLocked},
 		"a failed disk":         {faults{"Lock /d1/.lock": syscall.EIO}, syscall.EIO},
 	} {
-		_, failed := LockBesideNode(failingCalls{files{"/d1/": ""}.disk(t), c.faults}, "/d1")
+		_, failed := LockBesideNode(crashdisk.WithFaults(files{"/d1/": ""}.disk(t), c.faults), "/d1")
 		if !errors.Is(asError(failed), c.want) {
 			t.Errorf("%s: got %v", name, failed)
 		}

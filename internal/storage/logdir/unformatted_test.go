@@ -10,6 +10,7 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )
 
@@ -63,7 +64,7 @@ func TestClearWithAFaultOfTheLogDirectory(t *testing.T) {
 		{"Remove", syscall.EBUSY, nil}, // a mount point
 	} {
 		d := startedNode().disk(t)
-		_, failed := Clear(failingCalls{d, faults{c.method + " " + logDir: c.fault}}, Load(nil, "/d1", d))
+		_, failed := Clear(crashdisk.WithFaults(d, faults{c.method + " " + logDir: c.fault}), Load(nil, "/d1", d))
 		if !errors.Is(asError(failed), c.want) {
 			t.Errorf("%s: got %v", c.method, failed)
 		}

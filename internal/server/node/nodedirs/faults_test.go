@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"io/fs"
 	"slices"
 	"strings"
 	"syscall"
@@ -28,56 +27,7 @@ const (
 	firstSegment = partitionDir + "/00000000000000000000.log"
 )
 
-// faults has the errors of calls, by the method's name and the path, such as "Open /d1/file".
-type faults map[string]error
-
-// failingCalls is a disk on which single calls fail, also for root.
-type failingCalls struct {
-	disk.FS
-	faults faults
-}
-
-func (d failingCalls) Open(name string) (disk.Reader, error) {
-	if err := d.faults["Open "+name]; err != nil {
-		return nil, err
-	}
-	return d.FS.Open(name)
-}
-
-func (d failingCalls) ReadDir(name string) ([]fs.DirEntry, error) {
-	if err := d.faults["ReadDir "+name]; err != nil {
-		return nil, err
-	}
-	return d.FS.ReadDir(name)
-}
-
-func (d failingCalls) Access(name string) error {
-	if err := d.faults["Access "+name]; err != nil {
-		return err
-	}
-	return d.FS.Access(name)
-}
-
-func (d failingCalls) Remove(name string) error {
-	if err := d.faults["Remove "+name]; err != nil {
-		return err
-	}
-	return d.FS.Remove(name)
-}
-
-func (d failingCalls) SyncDir(name string) error {
-	if err := d.faults["SyncDir "+name]; err != nil {
-		return err
-	}
-	return d.FS.SyncDir(name)
-}
-
-func (d failingCalls) Lock(name string) (func(), error) {
-	if err := d.faults["Lock "+name]; err != nil {
-		return nil, err
-	}
-	return d.FS.Lock(name)
-}
+type faults = crashdisk.Faults
 
 func mustOpen(t *testing.T, fsys disk.FS, s Config) *Storage {
 	t.Helper()
@@ -101,7 +51,7 @@ func TestSingleFailureOfADirectory(t *testing.T) {
 		"SyncDir /d1": false, "Lock /d1/.lock": false,
 	} {
 		t.Run(call, func(t *testing.T) {
-			d := failingCalls{f.disk(t), faults{call: syscall.EIO}}
+			d := crashdisk.WithFaults(f.disk(t), faults{call: syscall.EIO})
 			s := controllerOn("/d1")
 			if err := Check(d, s, nil, quiet); errors.Is(err, syscall.EIO) != checkFindsIt {
 				t.Errorf("Check returns %v", err)
@@ -125,7 +75,7 @@ func TestOfflineDirectoriesStayAsTheyAre(t *testing.T) {
 	broken := faults{
 		"Access /v1": syscall.EROFS, "Access /v2": syscall.EROFS, "Lock /new/.lock": syscall.EIO,
 	}
-	st := mustOpen(t, failingCalls{d, broken}, brokerOn("/d1", "/v1", "/v2", "/new"))
+	st := mustOpen(t, crashdisk.WithFaults(d, broken), brokerOn("/d1", "/v1", "/v2", "/new"))
 	version2, unreadable := st.UnconvertedDirs()
 	if !slices.Equal(version2, []string{"/v2"}) || !slices.Equal(unreadable, []string{"/new"}) {
 		t.Errorf("%v have version 2, and %v are unreadable", version2, unreadable)
@@ -135,7 +85,7 @@ func TestOfflineDirectoriesStayAsTheyAre(t *testing.T) {
 func TestStartStopsAtACheckpointThatItCannotOpen(t *testing.T) {
 	d := files{"/d1/meta.properties": metaProperties(1, clusterA, dirA)}.disk(t)
 	for _, name := range []string{zeroFile, "/d1/" + checkpoint.BootstrapName} {
-		st := mustOpen(t, failingCalls{d, faults{"Open " + name: syscall.EIO}}, controllerOn("/d1"))
+		st := mustOpen(t, crashdisk.WithFaults(d, faults{"Open " + name: syscall.EIO}), controllerOn("/d1"))
 		if _, _, err := st.ReadBootstrap(); !errors.Is(err, syscall.EIO) {
 			t.Errorf("%s: got %v", name, err)
 		}

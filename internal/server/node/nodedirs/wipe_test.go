@@ -169,7 +169,7 @@ func TestObserverKeepsItsLogOnlyWithAClusterID(t *testing.T) {
 }
 
 func TestFirstStartWipesNothing(t *testing.T) {
-	d := failingCalls{crashdisk.New(), faults{"Remove " + firstSegment: syscall.EIO}}
+	d := crashdisk.WithFaults(crashdisk.New(), faults{"Remove " + firstSegment: syscall.EIO})
 	if _, err := mustOpen(t, d, brokerOn("/d1")).OpenLog(); err != nil {
 		t.Error(err)
 	}
@@ -177,12 +177,12 @@ func TestFirstStartWipesNothing(t *testing.T) {
 
 func TestStartStopsAtAnOldLogThatItCannotRemove(t *testing.T) {
 	d := files{"/d1/meta.properties": metaProperties(2, "", dirA), firstSegment: batchAt(0, 1)}.disk(t)
-	st := mustOpen(t, failingCalls{d, faults{"Remove " + firstSegment: syscall.EIO}}, brokerOn("/d1"))
+	st := mustOpen(t, crashdisk.WithFaults(d, faults{"Remove " + firstSegment: syscall.EIO}), brokerOn("/d1"))
 	if _, err := st.OpenLog(); !errors.Is(err, syscall.EIO) {
 		t.Errorf("got %v", err)
 	}
 	for fault, want := range map[error]error{syscall.EIO: syscall.EIO, syscall.ENOENT: nil} {
-		st.fs = failingCalls{d, faults{"ReadDir " + partitionDir: fault}}
+		st.fs = crashdisk.WithFaults(d, faults{"ReadDir " + partitionDir: fault})
 		if err := st.WipeMetadataLog(); !errors.Is(err, want) {
 			t.Errorf("the list fails with %v: got %v", fault, err)
 		}
@@ -194,7 +194,7 @@ func TestWipeRemovesTheSnapshotLast(t *testing.T) {
 	const segment = partitionDir + "/00000000000000000005.log"
 	const covering = partitionDir + "/00000000000000000006-0000000001.checkpoint"
 	d := files{"/d1/meta.properties": metaProperties(2, "", dirA), segment: "x", covering: "x"}.disk(t)
-	st := mustOpen(t, failingCalls{d, faults{"Remove " + segment: syscall.EIO}}, brokerOn("/d1"))
+	st := mustOpen(t, crashdisk.WithFaults(d, faults{"Remove " + segment: syscall.EIO}), brokerOn("/d1"))
 	if err := st.WipeMetadataLog(); !errors.Is(err, syscall.EIO) {
 		t.Errorf("got %v", err)
 	}
