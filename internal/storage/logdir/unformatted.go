@@ -85,8 +85,12 @@ func Clear(fsys disk.FS, e metaprops.Ensemble) (dir string, failed *metaprops.Di
 		}
 	}
 	for _, d := range logs {
+		info, err := fsys.Lstat(metadataLogDir(d))
+		if err != nil {
+			return d.Path, &metaprops.DirError{Op: "read", Path: metadataLogDir(d), Err: err}
+		}
 		// A link or a mount point stays: without it, the new log would be on another disk.
-		if info, err := fsys.Lstat(metadataLogDir(d)); err == nil && !info.IsDir() {
+		if !info.IsDir() {
 			continue
 		}
 		if err := remove(fsys, d.Path, checkpoint.MetadataDir); err != nil && !errors.Is(err, syscall.EBUSY) {

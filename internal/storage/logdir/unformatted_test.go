@@ -60,13 +60,16 @@ func TestClearWithAFaultOfTheLogDirectory(t *testing.T) {
 		fault, want error
 	}{
 		{"ReadDir", syscall.EIO, syscall.EIO},
-		{"Lstat", syscall.EIO, nil},
-		{"Remove", syscall.EBUSY, nil}, // a mount point
+		{"Lstat", syscall.EIO, syscall.EIO}, // it may be a link
+		{"Remove", syscall.EBUSY, nil},      // a mount point
 	} {
 		d := startedNode().disk(t)
 		_, failed := Clear(crashdisk.WithFaults(d, faults{c.method + " " + logDir: c.fault}), Load(nil, "/d1", d))
 		if !errors.Is(asError(failed), c.want) {
 			t.Errorf("%s: got %v", c.method, failed)
+		}
+		if _, err := d.Stat(logDir); err != nil {
+			t.Errorf("%s: the directory must stay: %v", c.method, err)
 		}
 	}
 }
