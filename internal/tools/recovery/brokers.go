@@ -285,7 +285,7 @@ func (s *Survey) fixSilent(ids []int32, o Options) string {
 	say := func(one, many string) string { return problem.ForCount(ids, one, many) }
 	start := say("if it can run, start it", "if they can run, start them") +
 		" or repair the network, and run this command again\n"
-	if o.crashWarning(s.furthest().Image) != "" {
+	if s.mayHaveSecondReplica(o) {
 		start = say("if it has crashed or lost power, do not start it", "if they have crashed or lost power, start none") +
 			" yet: the order of the starts decides which records survive\notherwise, " + start
 	}
@@ -294,6 +294,17 @@ func (s *Survey) fixSilent(ids []int32, o Options) string {
 		say("only if all its disks are lost: ", "only if all their disks are lost: ") + o.lostDisksOption(ids...) + "\n" +
 		say("only if its metadata log is lost, but it may still have partitions: ",
 			"only if their metadata logs are lost, but they may still have partitions: ") + o.lostOption(ids...)
+}
+
+// mayHaveSecondReplica reports whether a partition may have two replicas that have kept their disks. It also counts the
+// brokers, because the newer metadata of a silent broker may have topics that the copies lack.
+func (s *Survey) mayHaveSecondReplica(o Options) bool {
+	image := s.furthest().Image
+	lostDisks := o.lostDisks(image)
+	withDisks := slices.DeleteFunc(image.Brokers(), func(b *metadata.Broker) bool {
+		return !b.StoresTopics() || slices.Contains(lostDisks, b.ID)
+	})
+	return len(withDisks) > 1 || o.crashWarning(image) != ""
 }
 
 // brokerRuns reports whether a broker has called with records, or accepts connections.

@@ -299,3 +299,13 @@ func TestFixHoldsCrashedBrokerOnlyIfItsStartCanDeleteRecords(t *testing.T) {
 		}
 	}
 }
+
+// The newer metadata of a silent broker may have replicated topics that the controller's copy lacks.
+func TestFixHoldsCrashedBrokersAlsoIfTheCopyHasNoTopic(t *testing.T) {
+	d := crashdisk.New()
+	h := bootstrapped(t).records(&record.RemoveTopic{TopicID: topicID(7)})
+	_, err := plan(t, d, optionsOf(1), h.store(d, 1))
+	if fix := printed(err); !strings.Contains(fix, "start none") {
+		t.Errorf("got %s", fix)
+	}
+}
