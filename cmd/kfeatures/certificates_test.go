@@ -89,7 +89,7 @@ func TestStepOfLoneVoterNeedsCertificateToo(t *testing.T) {
 	entry := ipAddresses[:1]
 	withCertifiedVoters(t, entry, threeMachines[:1], entry, func(t *testing.T, q *realQuorum, option string) {
 		q.startAll()
-		q.voters[0].kfeatures(entry, makeDynamic+option).require(t, 1, uncertified)
+		q.voters[0].kfeatures(entry, makeDynamic+option).require(t, 1, uncertified, "nor the brokers check")
 	})
 }
 

@@ -130,8 +130,8 @@ func (s DynamicStep) describe(doubtful []addressing.Replacement) string {
 		"Then restart one voter at a time. If Kafka's image refuses that setting, see docs/dynamic-quorum.md",
 		strings.Join(voters, ", "), s.example(doubtful))
 	if slices.ContainsFunc(doubtful, func(r addressing.Replacement) bool { return s.Uncertified[r.NodeID] }) {
-		text += ". If the voters check no host names in certificates, run this command with their settings instead: " +
-			"pass a voter's file with --config, and no --command-config"
+		text += ". If neither the voters nor the brokers check host names in certificates, run this command with their " +
+			"settings instead: pass a voter's file with --config, and no --command-config"
 	}
 	return text
 }
