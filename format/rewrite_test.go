@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -371,6 +372,7 @@ func TestOldBootstrapIsRemovedForAnUnknownServer(t *testing.T) {
 		if err := p.Apply(); err != nil || strings.Join(p.Removed, " ") != want {
 			t.Errorf("it removes %v, want %s; %v", p.Removed, want, err)
 		}
+		checkRemoved(t, p, first, second)
 	}
 }
 
@@ -380,6 +382,17 @@ func TestZeroCheckpointOfBrokerIsRemovedOnlyForOlderServer(t *testing.T) {
 		p := node{files: files{zeroFile: "old"}, change: all(asBroker, forServer(server))}.mustPlan(t)
 		if err := p.Apply(); err != nil || strings.Join(p.Removed, " ") != want {
 			t.Errorf("Kafka %s: it removes %v, want %q; %v", server, p.Removed, want, err)
+		}
+		checkRemoved(t, p, zeroFile)
+	}
+}
+
+// checkRemoved checks that each file is gone if the plan reports that, and is still there otherwise.
+func checkRemoved(t *testing.T, p *Plan, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if _, err := p.disk.Stat(name); errors.Is(err, fs.ErrNotExist) != slices.Contains(p.Removed, name) {
+			t.Errorf("%s: Stat returns %v, but the plan has removed %v", name, err, p.Removed)
 		}
 	}
 }

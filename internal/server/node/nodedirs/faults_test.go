@@ -66,7 +66,7 @@ func TestSingleFailureOfADirectory(t *testing.T) {
 	}
 }
 
-func TestOfflineDirectoriesStayAsTheyAre(t *testing.T) {
+func TestOfflineDirectoriesAreReportedAsUnconverted(t *testing.T) {
 	d := files{
 		"/d1/meta.properties": metaProperties(2, clusterA, dirA),
 		"/v1/meta.properties": metaProperties(1, clusterA, dirB), "/v1/orders-0/": "",

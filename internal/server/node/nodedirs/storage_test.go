@@ -612,9 +612,12 @@ func TestOnlyALinkToADirectoryIsASubdirectory(t *testing.T) {
 	}
 }
 
-func TestNodeWithASegmentIsNotAdvisedToFormat(t *testing.T) {
-	_, _, err := openOn(files{firstSegment: "x"}.disk(t), controllerOn("/d1"))
-	if p, ok := errors.AsType[*problem.Problem](err); !ok || strings.Contains(p.Fix, "was interrupted") {
-		t.Errorf("got %#v", err)
+func TestOnlyANodeWithoutASegmentIsAdvisedToFormatAgain(t *testing.T) {
+	for file, advised := range map[string]bool{zeroFile: true, firstSegment: false} {
+		_, _, err := openOn(files{file: "x"}.disk(t), controllerOn("/d1"))
+		p, ok := errors.AsType[*problem.Problem](err)
+		if !ok || !errors.Is(err, metaprops.ErrNotFormatted) || strings.Contains(p.Fix, "was interrupted") != advised {
+			t.Errorf("%s: got %#v", file, err)
+		}
 	}
 }
