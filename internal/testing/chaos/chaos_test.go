@@ -104,7 +104,7 @@ func run(t *testing.T, controllers int) {
 	c := newTestbed(t, s)
 	if !c.nodes[0].disk.owned {
 		t.Log("no full disks are tested: this user cannot create a namespace in which it can mount file systems " +
-			"(sysctl user.max_user_namespaces)")
+			"(sysctl user.max_user_namespaces, and on Ubuntu kernel.apparmor_restrict_unprivileged_userns)")
 	}
 	ledger := newLedger()
 	load := newLoad(c)
