@@ -19,7 +19,7 @@ import (
 type metadataLoop struct {
 	clock
 	*replica.Views
-	metadata   *replica.Metadata // used only on the loop's goroutine
+	metadata   *replica.Metadata // while the loop runs, only its goroutine uses it
 	raftLoop   *raftLoop
 	box        *mailbox
 	queueTimes *monitor.Histogram // how long requests wait in box

@@ -415,6 +415,8 @@ func (n *node) run(ctx context.Context) error {
 	n.forwarding.Close()
 	parts.Wait()
 	if err == nil {
+		// Both loops have ended, so this goroutine may use their state.
+		n.metadataLoop.metadata.MarkSyncedLog(n.raftLoop.consensus.Core.Status().SyncedEnd)
 		n.Log.Info("Stopped")
 	}
 	return err

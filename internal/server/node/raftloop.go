@@ -25,7 +25,7 @@ import (
 //	log.InstallSnapshot                      one for each fetched snapshot
 type raftLoop struct {
 	clock
-	consensus *replica.Consensus // used only on the loop's goroutine
+	consensus *replica.Consensus // while the loop runs, only its goroutine uses it
 	log       *raftlog.Log
 	peers     sender
 	notify    func(raft.Effect) // passes an effect to the metadata loop; must not block

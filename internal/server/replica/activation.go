@@ -71,14 +71,26 @@ func (m *Metadata) activate() error {
 // new one. A follower loads records before it has synced them, and a crash could still leave its log empty. It then
 // tries again at the next commit.
 func (m *Metadata) markLog() {
-	if m.bootstrap.marked || m.loader.Image().MetadataVersion() == 0 || m.identity.clusterID == "" {
+	if !m.needsMarker() {
 		return
 	}
 	var synced raft.Offset
-	if err := m.host.Inspect(func(c *raft.Core) { synced = c.Status().SyncedEnd }); err == nil && synced > 0 {
+	if err := m.host.Inspect(func(c *raft.Core) { synced = c.Status().SyncedEnd }); err == nil {
+		m.MarkSyncedLog(synced)
+	}
+}
+
+// MarkSyncedLog is markLog for a log that is durable up to synced. The host calls it after a clean stop, because the
+// core may have ended before markLog could ask it.
+func (m *Metadata) MarkSyncedLog(synced raft.Offset) {
+	if m.needsMarker() && synced > 0 {
 		m.bootstrap.marked = true
 		m.cfg.Storage.MarkLog()
 	}
+}
+
+func (m *Metadata) needsMarker() bool {
+	return !m.bootstrap.marked && m.loader.Image().MetadataVersion() != 0 && m.identity.clusterID != ""
 }
 
 // requestBootstrap asks the core whether this leader may bootstrap the cluster, which may take seconds.

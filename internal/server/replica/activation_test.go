@@ -131,6 +131,7 @@ func TestLogIsNotMarkedWithoutALevelOrAClusterID(t *testing.T) {
 		n.metadata.cfg.Storage = storage
 		n.metadata.host = &undecidedHost{testNode: n}
 		n.must(n.lead())
+		n.metadata.MarkSyncedLog(1)
 		if storage.marks != 0 {
 			t.Errorf("cluster id %q: the log is marked", id)
 		}
