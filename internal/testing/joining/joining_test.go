@@ -2,6 +2,8 @@ package joining
 
 import (
 	"cmp"
+	"context"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +13,7 @@ import (
 	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/shipped"
 	"kstorage/internal/tools/autoformat"
 	"kstorage/internal/tools/installed"
@@ -136,6 +139,54 @@ func TestVerdicts(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Towards the end of a wait, a slow follower must not count as an unreachable address, with which this broker may join.
+func TestWaitHoldsUntilItsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := setUps()["advertised left/a right list, on a follower's machine"]
+		s := &site{t: t}
+		s.startVoters(c.voters)
+		text, joined := s.auto(c, func(o *autoformat.Options) {
+			o.Format.Server = features.NewestRelease()
+			o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+				if address == "localhost:9093" && !wire.Sleep(ctx, time.Second) {
+					return nil, ctx.Err()
+				}
+				return s.dialFrom(c.machine)(ctx, address)
+			}
+		})
+		if joined {
+			t.Errorf("the broker has joined: %s", text)
+		}
+		c.checkText(t, "--auto", text)
+	})
+}
+
+// The timeout may end any request of the last attempt. What that request would have shown must not count as absent.
+func TestWaitOfFormattedBrokerHoldsUntilItsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := setUps()["advertised left/a right list, on a follower's machine"]
+		s := &site{t: t}
+		s.startVoters(c.voters)
+		for timeout := 10 * time.Second; timeout < 16*time.Second; timeout += 500 * time.Millisecond {
+			text, joined := s.auto(c, func(o *autoformat.Options) {
+				o.Format.Server = features.NewestRelease()
+				s.formatWithLostLog(o.Format)
+				o.Timeout = timeout
+				o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+					if !wire.Sleep(ctx, time.Second) {
+						return nil, ctx.Err()
+					}
+					return s.dialFrom(c.machine)(ctx, address)
+				}
+			})
+			if joined {
+				t.Errorf("the broker has joined with a timeout of %v", timeout)
+			}
+			c.checkText(t, timeout.String(), text)
+		}
+	})
 }
 
 // auto returns the warnings about addresses, or the error.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -73,6 +74,15 @@ func (s *site) configure(f shipped.File) (*config.Config, format.Options) {
 	o.Random = rand.Reader
 	o.LocalHostName = func() string { return "localhost" }
 	return conf, o
+}
+
+// formatWithLostLog leaves a broker that must ask the leader whether it has lost replicas.
+func (s *site) formatWithLostLog(o format.Options) {
+	o.ClusterID = new(cluster.ID)
+	plan, err := format.New(o)
+	s.must(err)
+	s.must(plan.Apply())
+	s.must(os.Mkdir(filepath.Join(o.LogDirs[0], "orders-0"), 0o755))
 }
 
 // startVoters runs a controller on each of the machines kafka1, kafka2 and so on. Node 1 becomes the leader, because

@@ -318,18 +318,17 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 	read := m.joining.readWithRoute(ctx, r)
 	r.leader = read.leader.Address
 	view, err := m.joining.inspect(ctx, r, read)
+	if m.obstacle != nil && remote.Expired(ctx) {
+		return false, nil // an attempt that was cut short may have missed the obstacle, so it neither lifts nor replaces it
+	}
 	if err != nil {
-		if !remote.Expired(ctx) || m.obstacle == nil { // the last obstacle explains the wait better than a cancellation
-			obstacle := m.joining.silentLeader(r, err)
-			obstacle.Fix = cmp.Or(read.fix, obstacle.Fix)
-			m.postpone(obstacle)
-		}
+		obstacle := m.joining.silentLeader(r, err)
+		obstacle.Fix = cmp.Or(read.fix, obstacle.Fix)
+		m.postpone(obstacle)
 		return false, nil
 	}
 	if obstacle := m.joining.judgeJoin(view); obstacle != nil {
-		if !view.cutShort || m.obstacle == nil {
-			m.postpone(obstacle)
-		}
+		m.postpone(obstacle)
 		return false, nil
 	}
 	m.joining.warnOfDefaults(ctx, read.leader, view.metadata.Image)

@@ -42,8 +42,6 @@ type clusterView struct {
 	denied  bool                    // the node's user may not describe the quorum
 	idInUse evidence.Fact           // another process leads or fetches under this node's id
 	behind  evidence.Value[[]int32] // the other voters that lack records of the leader; only for a voter without its log
-
-	cutShort bool // the run has ended during the watch
 }
 
 func newClusterView(r report, log metadata.Outline, nodeID int32) clusterView {
@@ -89,7 +87,6 @@ func (n *joiningNode) inspect(ctx context.Context, r report, read leaderRead) (c
 	if err != nil && !remote.Expired(ctx) {
 		return clusterView{}, err
 	}
-	view.cutShort = err != nil
 	return view, nil
 }
 

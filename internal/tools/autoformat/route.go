@@ -54,11 +54,12 @@ func (n *joiningNode) askAdvertised(ctx context.Context, read leaderRead) string
 	return probed.Running.Endpoint.Address()
 }
 
-// responderAt leaves most of the run's time to the other guards.
+// responderAt leaves most of the run's time to the other guards. Its limit does not shrink during a wait, because the
+// last calls would then take a follower for an unreachable address, which may be no obstacle.
 func (n *joiningNode) responderAt(ctx context.Context, address string, r report) addressing.Responder {
 	limit := responderTimeout
-	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
-		limit = min(limit, time.Until(deadline)/3)
+	if n.Timeout > 0 {
+		limit = min(limit, n.Timeout/3)
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
