@@ -12,6 +12,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/cli"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/pki"
 )
@@ -19,6 +20,11 @@ import (
 const (
 	anyHostName = "ssl.endpoint.identification.algorithm= " // without the blank, configure removes the setting
 	uncertified = " (its certificate is not for that host) instead of "
+)
+
+var (
+	shortPodNames = []string{"c1.c:9093", "c2.c:9093", "c3.c:9093"}
+	fullPodNames  = []string{"c1.c.svc:9093", "c2.c.svc:9093", "c3.c.svc:9093"}
 )
 
 // withCertifiedVoters runs a test with formatted voters that use TLS, and whose machines resolve all addresses. Their
@@ -57,10 +63,9 @@ func withCertifiedVoters(
 }
 
 func TestStepToHostThatTheCertificateLacks(t *testing.T) {
-	pods := []string{"c1.c:9093", "c2.c:9093", "c3.c:9093"}
 	for name, c := range map[string]struct{ entries, advertised []string }{
 		"the machines' names":  {ipAddresses, threeMachines},
-		"the pods' full names": {pods, []string{"c1.c.svc:9093", "c2.c.svc:9093", "c3.c.svc:9093"}},
+		"the pods' full names": {shortPodNames, fullPodNames},
 		"one machine":          {oneMachine, []string{"other:9093", "other:9193", "other:9293"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -74,6 +79,57 @@ func TestStepToHostThatTheCertificateLacks(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The quorum becomes reachable shortly before the timeout. A check that then lacks the time must not count as passed.
+func TestLateStepChecksTheAddresses(t *testing.T) {
+	for fault, c := range map[string]struct{ entries, advertised, certified, closed []string }{
+		uncertified:      {shortPodNames, fullPodNames, shortPodNames, nil},
+		"cannot connect": {ipAddresses, threeMachines, slices.Concat(ipAddresses, threeMachines), threeMachines},
+	} {
+		withCertifiedVoters(t, c.entries, c.advertised, c.certified, func(t *testing.T, q *realQuorum, option string) {
+			q.startAll()
+			runAfter := func(outage time.Duration) outcome {
+				reachable := time.Now().Add(outage)
+				dial := func(ctx context.Context, address string) (net.Conn, error) {
+					if slices.Contains(c.closed, address) || time.Now().Before(reachable) {
+						return q.network.Dial(ctx, "closed:9093")
+					}
+					if !wire.Sleep(ctx, 400*time.Millisecond) {
+						return nil, ctx.Err()
+					}
+					return q.voters[0].dial(ctx, address)
+				}
+				command := "--bootstrap-controller " + c.entries[0] + " " + makeDynamic + " --timeout 10s" + option
+				return callThrough(t, dial, program, "", command)
+			}
+			for outage := 5 * time.Second; outage < 10*time.Second; outage += 500 * time.Millisecond {
+				runAfter(outage).require(t, 1)
+			}
+			runAfter(0).require(t, 1, fault) // so the quorum is still static
+		})
+	}
+}
+
+// The probes of a voter behind a firewall leave enough of a short timeout for the step.
+func TestStepWithAHiddenVoter(t *testing.T) {
+	both := slices.Concat(ipAddresses, threeMachines)
+	withCertifiedVoters(t, ipAddresses, threeMachines, both, func(t *testing.T, q *realQuorum, option string) {
+		const hidden = 2
+		for _, v := range q.voters[1:] { // so that voter 1 wins the election
+			v.configure("controller.quorum.election.timeout.ms=60000")
+		}
+		q.startAll()
+		dial := func(ctx context.Context, address string) (net.Conn, error) {
+			if address == ipAddresses[hidden] || address == threeMachines[hidden] {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return q.voters[0].dial(ctx, address)
+		}
+		line := "--bootstrap-controller " + ipAddresses[0] + " " + makeDynamic + " --timeout 5s" + option
+		callThrough(t, dial, program, "", line).require(t, 0, "kraft.version was upgraded to 1")
+	})
 }
 
 func TestStepWithBothHostsCertified(t *testing.T) {

@@ -104,7 +104,7 @@ func (c *Cluster) isUncertified(ctx context.Context, r addressing.Replacement) b
 
 // handshake opens a TLS connection that expects a certificate for host, and closes it. It sends no SASL credentials.
 func (c *Cluster) handshake(ctx context.Context, address, host string) error {
-	ctx, cancel := context.WithTimeout(ctx, min(probeTimeout, c.Remaining()/8))
+	ctx, cancel := context.WithTimeout(ctx, c.probeLimit())
 	defer cancel()
 	conn, err := c.options.Dial(ctx, address)
 	if err != nil {
@@ -117,13 +117,13 @@ func (c *Cluster) handshake(ctx context.Context, address, host string) error {
 
 // whyUnreached returns "" unless this machine connects to the entry of a voter, but not to its advertised address.
 func (c *Cluster) whyUnreached(ctx context.Context, r addressing.Replacement) string {
-	if c.connectWithin(ctx, r.Listed, probeTimeout) != nil {
+	if c.connectWithin(ctx, r.Listed, c.probeLimit()) != nil {
 		return ""
 	}
 	// A failure refuses the step, so a name gets the time to resolve although the first DNS server is silent.
 	limit := c.options.Settings.ConnectTimeout
 	isHurried := c.Remaining()/4 < limit
-	err := c.connectWithin(ctx, r.Advertised, limit)
+	err := c.connectWithin(ctx, r.Advertised, min(limit, c.Remaining()/4))
 	gap := nss.Find(err)
 	mayResolveForJava := gap != nil && len(gap.Modules) > 0
 	if err == nil || mayResolveForJava {
@@ -136,9 +136,15 @@ func (c *Cluster) whyUnreached(ctx context.Context, r addressing.Replacement) st
 	return why
 }
 
-// connectWithin opens a connection, and closes it. It leaves most of the timeout to the upgrade.
+// probeLimit returns the time for a probe whose silence is no obstacle. It leaves most of the timeout to the upgrade.
+// It is a part of the whole timeout and not of the rest, because a late probe would otherwise pass for lack of time.
+func (c *Cluster) probeLimit() time.Duration {
+	return min(probeTimeout, c.options.Settings.Timeout/8)
+}
+
+// connectWithin opens a connection, and closes it.
 func (c *Cluster) connectWithin(ctx context.Context, address string, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, min(limit, c.Remaining()/4))
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	conn, err := c.options.Dial(ctx, address)
 	if err == nil {
