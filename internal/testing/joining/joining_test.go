@@ -169,7 +169,7 @@ func TestWaitOfFormattedBrokerHoldsUntilItsTimeout(t *testing.T) {
 		c := setUps()["advertised left/a right list, on a follower's machine"]
 		s := &site{t: t}
 		s.startVoters(c.voters)
-		for timeout := 10 * time.Second; timeout < 16*time.Second; timeout += 500 * time.Millisecond {
+		for timeout := time.Second; timeout < 16*time.Second; timeout += 500 * time.Millisecond {
 			text, joined := s.auto(c, func(o *autoformat.Options) {
 				o.Format.Server = features.NewestRelease()
 				s.formatWithLostLog(o.Format)
@@ -184,7 +184,9 @@ func TestWaitOfFormattedBrokerHoldsUntilItsTimeout(t *testing.T) {
 			if joined {
 				t.Errorf("the broker has joined with a timeout of %v", timeout)
 			}
-			c.checkText(t, timeout.String(), text)
+			if timeout >= 10*time.Second { // the first attempt has ended by then
+				c.checkText(t, timeout.String(), text)
+			}
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/tools/remote"
 	"kstorage/internal/tools/rendezvous"
 )
 
@@ -28,6 +29,10 @@ func (n *joiningNode) readWithRoute(ctx context.Context, r report) leaderRead {
 	route := &addressing.BrokerRoute{File: n.Config.Addresses(), LeaderID: r.leaderID}
 	if route.NeedsAdvertised() {
 		route.Advertised = n.askAdvertised(ctx, read)
+		if remote.Expired(ctx) { // a missing address would count as a good one
+			read.err = context.DeadlineExceeded
+			return read
+		}
 	}
 	if route.NeedsResponder() {
 		route.Responder = n.responderAt(ctx, route.Advertised, r)
