@@ -111,7 +111,7 @@ func TestLateStepChecksTheAddresses(t *testing.T) {
 	}
 }
 
-// The probes of a voter behind a firewall leave enough of a short timeout for the step.
+// The probes of a voter behind a firewall leave enough of a short timeout for the step, also after a delay.
 func TestStepWithAHiddenVoter(t *testing.T) {
 	both := slices.Concat(ipAddresses, threeMachines)
 	withCertifiedVoters(t, ipAddresses, threeMachines, both, func(t *testing.T, q *realQuorum, option string) {
@@ -120,11 +120,13 @@ func TestStepWithAHiddenVoter(t *testing.T) {
 			v.configure("controller.quorum.election.timeout.ms=60000")
 		}
 		q.startAll()
+		reachable := time.Now().Add(1500 * time.Millisecond)
 		dial := func(ctx context.Context, address string) (net.Conn, error) {
 			if address == ipAddresses[hidden] || address == threeMachines[hidden] {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
+			time.Sleep(time.Until(reachable))
 			return q.voters[0].dial(ctx, address)
 		}
 		line := "--bootstrap-controller " + ipAddresses[0] + " " + makeDynamic + " --timeout 5s" + option

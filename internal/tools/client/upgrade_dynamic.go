@@ -43,10 +43,15 @@ func (c *Cluster) askStep(ctx context.Context, request health.StepRequest) (heal
 		if err != nil || step.Obstacle() != "" {
 			return err
 		}
+		// Both checks run at once, because each may wait for a voter behind a firewall.
+		var unreached map[int32]string
+		var connecting sync.WaitGroup
+		replacements := step.Replacements()
+		connecting.Go(func() { unreached = tryEach(ctx, replacements, c.whyUnreached) })
 		if c.checksCertificates() {
 			step.Uncertified = tryEach(ctx, step.Changes(), c.isUncertified)
 		}
-		unreached := tryEach(ctx, step.Replacements(), c.whyUnreached)
+		connecting.Wait()
 		if remote.Expired(ctx) { // connections have failed for lack of time, which says nothing about the addresses
 			return pendingf("not all voters have responded yet: %w", context.DeadlineExceeded)
 		}
@@ -104,7 +109,7 @@ func (c *Cluster) isUncertified(ctx context.Context, r addressing.Replacement) b
 
 // handshake opens a TLS connection that expects a certificate for host, and closes it. It sends no SASL credentials.
 func (c *Cluster) handshake(ctx context.Context, address, host string) error {
-	ctx, cancel := context.WithTimeout(ctx, c.probeLimit())
+	ctx, cancel := context.WithTimeout(ctx, c.probeLimit(2))
 	defer cancel()
 	conn, err := c.options.Dial(ctx, address)
 	if err != nil {
@@ -117,7 +122,7 @@ func (c *Cluster) handshake(ctx context.Context, address, host string) error {
 
 // whyUnreached returns "" unless this machine connects to the entry of a voter, but not to its advertised address.
 func (c *Cluster) whyUnreached(ctx context.Context, r addressing.Replacement) string {
-	if c.connectWithin(ctx, r.Listed, c.probeLimit()) != nil {
+	if c.connectWithin(ctx, r.Listed, c.probeLimit(1)) != nil {
 		return ""
 	}
 	// A failure refuses the step, so a name gets the time to resolve although the first DNS server is silent.
@@ -136,10 +141,10 @@ func (c *Cluster) whyUnreached(ctx context.Context, r addressing.Replacement) st
 	return why
 }
 
-// probeLimit returns the time for a probe whose silence is no obstacle. It leaves most of the timeout to the upgrade.
-// It is a part of the whole timeout and not of the rest, because a late probe would otherwise pass for lack of time.
-func (c *Cluster) probeLimit() time.Duration {
-	return min(probeTimeout, c.options.Settings.Timeout/8)
+// probeLimit returns the time for each of the probes of a check whose silence is no obstacle. They share a quarter of
+// the whole timeout. With a share of the remaining time, a late check would pass for lack of time.
+func (c *Cluster) probeLimit(probes int) time.Duration {
+	return min(probeTimeout, c.options.Settings.Timeout/4/time.Duration(probes))
 }
 
 // connectWithin opens a connection, and closes it.
