@@ -246,6 +246,7 @@ func (c *outage) follow(t *testing.T, text, command string) {
 	case strings.Contains(text, "restarted during the outage"): // none has
 	case strings.HasPrefix(text, "Restart broker"): // they lack a last record, but no replica has moved
 	case strings.HasPrefix(text, "Start the other brokers"): // they run, but recover awaits no call of a copied one
+	case strings.Contains(text, "is stopped and has its disks"): // none is stopped
 	case strings.HasPrefix(text, "Leave node"): // the next command waits for it
 	case strings.HasPrefix(command, "kstorage format"):
 		killServers(c.servers[n.id])

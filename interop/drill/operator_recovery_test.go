@@ -117,7 +117,7 @@ func (o *operator) followStep(survivor *machine, text, command string) {
 			broker.start()
 			o.attend(broker)
 		}
-	case strings.HasPrefix(text, "Start the other brokers"):
+	case strings.HasPrefix(text, "Start the other brokers"), strings.Contains(text, "is stopped and has its disks"):
 		o.startSurvivors(except(o.brokers(), o.victims()))
 	case strings.HasPrefix(text, "Give node"), strings.HasPrefix(text, "Stop node"):
 		m.stop(o.stopLimit(true))

@@ -38,7 +38,7 @@ func init() { // some steps refer to the table
 		{regexp.MustCompile(`^Wait until it leads`), (*world).awaitRecovered},
 		onSubject(`^Restart broker`, nothing), // a broker of the model forgets no replica
 		{regexp.MustCompile(`^Wait until the running brokers`), (*world).awaitBrokers},
-		onSubject(`^Start the other brokers`, (*world).startSurvivors),
+		onSubject(`^Start the other brokers|is stopped and has its disks`, (*world).startSurvivors),
 		{regexp.MustCompile(`kstorage elect `), (*world).electSurvivors},
 		onSubject(`--partitions --wait`, nothing), // each case ends with the boot of all nodes, and with this check
 		onSubject(`^Leave node|on its old disk|format --auto`, (*world).bootController),

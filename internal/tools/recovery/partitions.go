@@ -107,7 +107,7 @@ func (r roster) electionSteps(o Options, image *metadata.Image, offline []string
 	warning := o.crashWarning(image)
 	startsInOrder := len(r.silent) > 0 && (warning != "" || r.needsFirstBroker)
 	if len(lost) == 0 && len(offline) == 0 && !startsInOrder {
-		return nil
+		return r.startSilentSteps()
 	}
 	asked := r.cluster
 	if len(r.running) > 0 {
@@ -130,6 +130,16 @@ func (r roster) electionSteps(o Options, image *metadata.Image, offline []string
 		steps = append(steps, Step{NodeID: o.self(), Text: "Start the other brokers that have their disks." + warning})
 	}
 	return steps
+}
+
+// startSilentSteps is for a recovery without elections, in which the brokers may start in any order.
+func (r roster) startSilentSteps() []Step {
+	if len(r.silent) == 0 {
+		return nil
+	}
+	start := problem.ForCount(r.silent, "Start broker %s if it", "Start each of the brokers %s that")
+	text := fmt.Sprintf(start, problem.IDs(r.silent)) + " is stopped and has its disks."
+	return []Step{{NodeID: r.silent[0], Text: text}}
 }
 
 // awaitRunningStep asks the brokers, as the elections do. A controller may still have their old registrations.

@@ -105,6 +105,28 @@ func TestElectionsPrecedeSilentBrokers(t *testing.T) {
 	}
 }
 
+// No partition has a second replica, so the steps have no election after which the brokers would start.
+func TestSilentBrokersStartWithoutElections(t *testing.T) {
+	const leads, next = "Wait until it leads", "Give node"
+	for name, c := range map[string]struct {
+		called []int32
+		want   []string
+	}{
+		"none runs": {nil, []string{leads, "Start each of the brokers 4,5 that is stopped", next}},
+		"one runs":  {[]int32{4}, []string{leads, "Start broker 5 if it is stopped", next}},
+		"all run":   {[]int32{4, 5}, []string{leads, next}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := bootstrapped(t).records(&record.RemoveTopic{TopicID: topicID(7)})
+			o := optionsOf(1)
+			for _, id := range c.called {
+				o.Heard.Fetchers = append(o.Heard.Fetchers, hearingOf(steadily(id, 1, h.next)).Fetchers...)
+			}
+			requireSteps(t, stepsFromCopies(t, h, o, 4, 5), c.want...)
+		})
+	}
+}
+
 func TestFormerBrokerIsNotSilent(t *testing.T) {
 	o := optionsOf(1)
 	o.Heard = callsOf(4, 5)
