@@ -38,8 +38,7 @@ type Cluster struct {
 	discovery   *discovery
 	reader      remote.LogReader // of all surveys and looks, so that a command loads the metadata once
 
-	leadersEntryFailed bool // see askLeadersEntry
-	votersLackTLS      bool // askAdvertised has read that the first controller listener has no TLS
+	votersLackTLS bool // askAdvertised has read that the first controller listener has no TLS
 }
 
 // NewCluster returns a client. It does not connect yet, but Settings.Timeout, the time for all calls together, starts

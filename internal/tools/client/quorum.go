@@ -138,10 +138,10 @@ func (q Quorum) askCommitted(ctx context.Context) (*health.Quorum, error) {
 // pollTime is the pause between two descriptions of a watch.
 const pollTime = 100 * time.Millisecond
 
-// watch adds descriptions to w until done reports true, or for health.WatchTime.
+// watch adds descriptions to w until done reports true, or until a health.WatchTimer expires.
 func (q Quorum) watch(ctx context.Context, w *health.Watch, done func() bool) error {
-	start := time.Now()
-	for !done() && time.Since(start) < health.WatchTime {
+	timer := health.StartWatchTimer(time.Now())
+	for !done() && !timer.Expired() {
 		if !wire.Sleep(ctx, pollTime) {
 			return pendingf("not all nodes have fetched yet: %w", ctx.Err())
 		}
@@ -149,6 +149,7 @@ func (q Quorum) watch(ctx context.Context, w *health.Watch, done func() bool) er
 		if err != nil {
 			return err
 		}
+		timer.Described(time.Now())
 		sameLeader := w.Add(state)
 		if !sameLeader {
 			return pendingf("the leader has changed")

@@ -75,12 +75,13 @@ func (c *Cluster) askAdvertised(
 }
 
 // askLeadersEntry is for the client of a broker. Its credentials are not meant for the controllers, so it asks without
-// TLS and SASL. It never asks again after a failure, which a secured listener logs, and which a firewall makes slow.
+// TLS and SASL. A failure does not fail the attempt, because a secured listener or a firewall would fail each one. An
+// upgrade looks twice, for its view and before it sends the level, so one lost request hides no address.
 func (c *Cluster) askLeadersEntry(ctx context.Context, q *health.Quorum) evidence.Value[health.Advertised] {
 	unknown := evidence.Missing[health.Advertised]("a broker does not report the addresses of the controllers")
 	_, entries := q.Entries()
 	leader := nodeAt(entries[q.LeaderID])
-	if leader.Address == "" || c.leadersEntryFailed {
+	if leader.Address == "" {
 		return unknown
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(probeTimeout, c.Remaining()/4))
@@ -91,7 +92,6 @@ func (c *Cluster) askLeadersEntry(ctx context.Context, q *health.Quorum) evidenc
 	defer client.Close()
 	described, err := client.DescribeCluster(ctx, remote.Controller)
 	if err != nil || described.ClusterID != q.ClusterID {
-		c.leadersEntryFailed = true
 		return unknown
 	}
 	leader.cluster = described

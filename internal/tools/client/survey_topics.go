@@ -91,7 +91,7 @@ func (s *surveyor) askMetadata(ctx context.Context, broker Node, names ...string
 	for _, name := range names {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	return ask[*kmsg.MetadataResponse](ctx, s.cluster, broker, request)
+	return query[*kmsg.MetadataResponse](ctx, s.cluster, broker, request)
 }
 
 // askTopicMinimums reads the min.insync.replicas of the topics that have a replica on a node.

@@ -34,8 +34,8 @@ func TestStepThroughBroker(t *testing.T) {
 		"the leader responds": {clusterID: clusterOf(1).ClusterID, timeout: time.Minute, sees: true},
 		"another cluster":     {clusterID: "other", timeout: time.Minute},
 		"a secured listener":  {atEntry: func([]byte) []byte { return nil }, timeout: time.Minute},
-		"no response":         {atEntry: hangs, timeout: time.Minute, takes: probeTimeout},
-		"a short timeout":     {atEntry: hangs, timeout: 4 * time.Second, takes: time.Second},
+		"no response":         {atEntry: hangs, timeout: time.Minute, takes: 2 * probeTimeout},
+		"a short timeout":     {atEntry: hangs, timeout: 4 * time.Second, takes: time.Second + 3*time.Second/4},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(t)
@@ -67,7 +67,7 @@ func TestStepThroughBroker(t *testing.T) {
 					t.Errorf("%s: %+v, %v", name, step, err)
 				}
 			}
-			if askedAgain := dials.Load() > 1; askedAgain != c.sees || time.Since(start) != c.takes {
+			if dials.Load() < 2 || time.Since(start) != c.takes {
 				t.Errorf("%s: %d connections in %v", name, dials.Load(), time.Since(start))
 			}
 		})
@@ -135,14 +135,15 @@ func advertisingLast(m *model, host string, updates *atomic.Int32) network {
 // An upgrade looks at the addresses twice: for its view, and before it sends the level.
 func TestWhichLooksHoldBackTheStep(t *testing.T) {
 	for name, c := range map[string]struct {
-		host  string
-		looks int32 // that reach the leader
-		sent  bool
+		host    string
+		failing []int32 // the looks that do not reach the leader
+		sent    bool
 	}{
-		"the IPv6 wildcard":             {host: "::", looks: 2},
-		"a controller before Kafka 3.9": {host: "0.0.0.0", looks: 2, sent: true},
-		"the second look fails":         {host: "localhost", looks: 1},
-		"both looks fail":               {host: "localhost", sent: true},
+		"the IPv6 wildcard":             {host: "::"},
+		"a controller before Kafka 3.9": {host: "0.0.0.0", sent: true},
+		"the second look fails":         {host: "localhost", failing: []int32{2}},
+		"the first look fails":          {host: "localhost", failing: []int32{1}},
+		"both looks fail":               {host: "localhost", failing: []int32{1, 2}, sent: true},
 	} {
 		for _, request := range []health.StepRequest{health.WithRelease, health.ByName} {
 			synctest.Test(t, func(t *testing.T) {
@@ -151,7 +152,7 @@ func TestWhichLooksHoldBackTheStep(t *testing.T) {
 				nodes := advertisingLast(m, c.host, &updates)
 				cluster := m.client(nodes, "b4:1")
 				cluster.options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-					if address == "c1:1" && looks.Add(1) > c.looks {
+					if address == "c1:1" && slices.Contains(c.failing, looks.Add(1)) {
 						address = "closed:1"
 					}
 					return nodes.dial(ctx, address)
@@ -164,7 +165,7 @@ func TestWhichLooksHoldBackTheStep(t *testing.T) {
 				outcome := Raise{Levels: levels, Warn: func(string) {}}.Run(t.Context(), cluster, v)
 				sent := updates.Load() > 0
 				warns := strings.Contains(v.Step.Warning(levels[0]), "which this command cannot see")
-				if outcome.Err != nil || sent != c.sent || warns != (c.looks == 0) {
+				if outcome.Err != nil || sent != c.sent || warns != slices.Contains(c.failing, 1) {
 					t.Errorf("%s: sent %v, with %+v after %+v", name, sent, outcome, v.Step)
 				}
 			})
