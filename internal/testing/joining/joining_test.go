@@ -144,7 +144,7 @@ func TestVerdicts(t *testing.T) {
 // Towards the end of a wait, a slow follower must not count as an unreachable address, with which this broker may join.
 func TestWaitHoldsUntilItsTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := setUps()["advertised left/a right list, on a follower's machine"]
+		c := setUps()[onFollowersMachine]
 		s := &site{t: t}
 		s.startVoters(c.voters)
 		text, joined := s.auto(c, func(o *autoformat.Options) {
@@ -166,7 +166,7 @@ func TestWaitHoldsUntilItsTimeout(t *testing.T) {
 // The timeout may end any request of the last attempt. What that request would have shown must not count as absent.
 func TestWaitOfFormattedBrokerHoldsUntilItsTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := setUps()["advertised left/a right list, on a follower's machine"]
+		c := setUps()[onFollowersMachine]
 		s := &site{t: t}
 		s.startVoters(c.voters)
 		for timeout := time.Second; timeout < 16*time.Second; timeout += 500 * time.Millisecond {

@@ -8,13 +8,17 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/server/node"
@@ -96,13 +100,25 @@ func (s *site) startVoters(files []shipped.File) {
 		conf, o := s.configure(f.With(fmt.Sprint("node.id=", i+1)))
 		o.ClusterID = new(cluster.ID)
 		o.Server = features.OldestRelease() // so that a broker of each release can join
-		o.Standalone = len(conf.QuorumVoters) == 0
+		if len(conf.QuorumVoters) == 0 && len(files) > 1 {
+			o.InitialControllers = new(initialVoters(len(files)))
+		} else {
+			o.Standalone = len(conf.QuorumVoters) == 0
+		}
 		plan, err := format.New(o)
 		s.must(err)
 		s.must(plan.Apply())
 		s.start(fmt.Sprint("kafka", i+1), conf, log)
 	}
 	time.Sleep(10 * time.Second) // on fake time: the election ends, and the controllers register
+}
+
+func initialVoters(count int) string {
+	var voters []string
+	for id := 1; id <= count; id++ {
+		voters = append(voters, fmt.Sprintf("%d@kafka%[1]d:9093:%s", id, kafkaid.String(uuid.UUID{byte(id)})))
+	}
+	return strings.Join(voters, ",")
 }
 
 func (s *site) start(machine string, conf *config.Config, log *nodetest.Log) {

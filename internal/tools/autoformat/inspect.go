@@ -90,8 +90,8 @@ func (n *joiningNode) inspect(ctx context.Context, r report, read leaderRead) (c
 	return view, nil
 }
 
-// watch sets view.idInUse and view.behind. It describes the quorum until both are settled, at most for
-// health.WatchTime.
+// watch sets view.idInUse and view.behind. It describes the quorum until both are settled, or until a
+// health.WatchTimer expires.
 func (n *joiningNode) watch(ctx context.Context, leader *remote.Client, first *health.Quorum, view *clusterView) error {
 	id := n.Config.NodeID
 	if view.skipped.What == "" && !mayBeUp(id, first, view.metadata.Image) {
@@ -99,8 +99,8 @@ func (n *joiningNode) watch(ctx context.Context, leader *remote.Client, first *h
 	}
 	replicas := health.NewWatch(first)
 	voters := newVoterWatch(first)
-	deadline := time.Now().Add(health.WatchTime)
-	for time.Now().Before(deadline) {
+	timer := health.StartWatchTimer(time.Now())
+	for !timer.Expired() {
 		behind, known := view.behind.Get()
 		caughtUp := known && len(behind) == 0
 		votersSettled := caughtUp || !n.votesWithoutLog(*view)
@@ -114,6 +114,7 @@ func (n *joiningNode) watch(ctx context.Context, leader *remote.Client, first *h
 		if err != nil {
 			return err
 		}
+		timer.Described(time.Now())
 		sameLeader := replicas.Add(q)
 		if !sameLeader {
 			return remote.Refuse(kmsg.DescribeQuorum, kerr.FencedLeaderEpoch.Code, nil)

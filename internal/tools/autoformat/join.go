@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/backup"
@@ -25,6 +26,8 @@ type joiningNode struct {
 	*node
 	connect connector
 	log     remote.LogReader
+
+	lastResponder addressing.Responder // see confirmedResponder
 }
 
 // admit formats a node that has passed the guards, for the cluster that the controller at address has reported.

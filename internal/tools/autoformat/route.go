@@ -10,7 +10,6 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/metadata"
-	"kstorage/internal/tools/remote"
 	"kstorage/internal/tools/rendezvous"
 )
 
@@ -28,14 +27,13 @@ func (n *joiningNode) readWithRoute(ctx context.Context, r report) leaderRead {
 	}
 	route := &addressing.BrokerRoute{File: n.Config.Addresses(), LeaderID: r.leaderID}
 	if route.NeedsAdvertised() {
-		route.Advertised = n.askAdvertised(ctx, read)
-		if remote.Expired(ctx) { // a missing address would count as a good one
-			read.err = context.DeadlineExceeded
+		route.Advertised, read.err = n.askAdvertised(ctx, read)
+		if read.err != nil { // a missing address would count as a good one
 			return read
 		}
 	}
 	if route.NeedsResponder() {
-		route.Responder = n.responderAt(ctx, route.Advertised, r)
+		route.Responder = n.confirmedResponder(ctx, route.Advertised, r)
 		// The guards need fresh metadata, and this read fails if another node has become the leader meanwhile.
 		read = n.readAt(ctx, r, read.leader.Address)
 	}
@@ -49,14 +47,34 @@ func (n *joiningNode) mayRunKafkaBroker(level features.MetadataVersion) bool {
 
 // askAdvertised returns the address that the leader names for itself, or "". A follower may name the leader's entry
 // instead, if it has restarted in this epoch.
-func (n *joiningNode) askAdvertised(ctx context.Context, read leaderRead) string {
+func (n *joiningNode) askAdvertised(ctx context.Context, read leaderRead) (string, error) {
 	c := n.connect(read.leader.Address)
 	defer c.Close()
 	probed, err := c.Probe(ctx, rendezvous.Status{}, nil)
 	if err != nil || probed.Running == nil || probed.Running.Endpoint.Host == "" {
-		return ""
+		return "", err
 	}
-	return probed.Running.Endpoint.Address()
+	return probed.Running.Endpoint.Address(), nil
+}
+
+// confirmedResponder is responderAt, but takes no single failure for an unreachable address. A broker may join with
+// such an address, whereas a follower there stops it.
+func (n *joiningNode) confirmedResponder(ctx context.Context, address string, r report) addressing.Responder {
+	// Both requests go out at once, so that a firewall does not double the wait.
+	second := make(chan addressing.Responder)
+	go func() { second <- n.responderAt(ctx, address, r) }()
+	responder := n.responderAt(ctx, address, r)
+	other := <-second
+	if responder == addressing.NoNode {
+		responder = other
+	}
+	// One stall of the network fails both, so a follower counts until two attempts in a row have missed it.
+	previous := n.lastResponder
+	n.lastResponder = responder
+	if responder == addressing.NoNode && previous == addressing.Follower {
+		return previous
+	}
+	return responder
 }
 
 // responderAt leaves most of the run's time to the other guards. Its limit does not shrink during a wait, because the
