@@ -12,7 +12,7 @@ import (
 const adviseDeletion = "this file has no records, so delete it"
 
 // FixByDeletion returns the fix for a corrupt file that has no records, and that a node writes again. It returns "" for
-// any other corruption.
+// any other corruption, and if the segments may have lost their records too.
 func FixByDeletion(fsys disk.FS, corruption *raftlog.CorruptError) string {
 	if !isDeletable(fsys, corruption) {
 		return ""
@@ -20,15 +20,16 @@ func FixByDeletion(fsys disk.FS, corruption *raftlog.CorruptError) string {
 	return adviseDeletion + ": " + shell.Program("rm", "-f", shell.Path(corruption.File)).String()
 }
 
+// isRebuilt reports whether a file has no records, and a node writes it again for whatever segments it finds.
+func isRebuilt(file string) bool {
+	name := filepath.Base(file)
+	return name == raftlog.PartitionMetadataName || name == raftlog.EpochStartsName
+}
+
 func isDeletable(fsys disk.FS, corruption *raftlog.CorruptError) bool {
-	name := filepath.Base(corruption.File)
-	if name == raftlog.PartitionMetadataName {
-		return true
-	}
-	if name != raftlog.EpochStartsName || !isSideFile(fsys, corruption) {
+	if !isRebuilt(corruption.File) || !isSideFile(fsys, corruption) {
 		return false
 	}
-	// If segments are gone too, only this file may keep the node from starting without their records.
 	dir := filepath.Dir(corruption.File)
 	view := readOnlyFS{FS: fsys, ends: map[string]int64{}}
 	files, err := List(view, dir)

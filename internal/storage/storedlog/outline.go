@@ -144,6 +144,8 @@ func isCompleteWithout(view readOnlyFS, dir string, files Files, file string, lo
 	if n := len(files.Snapshots); n > 0 {
 		newest, _ = snapshot.ParseName(filepath.Base(files.Snapshots[n-1]))
 	}
+	// A zeroed segment reads as an empty one. Only the corrupt file then keeps the node from starting without its records.
+	mayBeEmpty := !isRebuilt(file)
 	for len(files.Segments) > 0 && !view.hides(file) {
 		if id, ok := snapshot.ParseName(filepath.Base(file)); ok && id.EndOffset == 0 {
 			return false // the segments do not have the first voters
@@ -152,7 +154,8 @@ func isCompleteWithout(view readOnlyFS, dir string, files Files, file string, lo
 		recovered, err := openAndLoad(view, dir, load)
 		corruption, isCorrupt := errors.AsType[*raftlog.CorruptError](err)
 		if !isCorrupt || !isSideFile(view, corruption) {
-			return err == nil && reaches(recovered, newest)
+			hasRecords := recovered.LogEnd > recovered.LogStart
+			return err == nil && reaches(recovered, newest) && (hasRecords || mayBeEmpty)
 		}
 		file = corruption.File
 	}

@@ -91,6 +91,18 @@ func TestCorruptLogGetsTheFixOfItsCause(t *testing.T) {
 			corruptSegment(b)
 			b.zero(epochStarts)
 		}, replaces},
+		{"leader epochs, and a zeroed segment", "broker", func(b *usedBroker) { b.zero(segment, epochStarts) }, replaces},
+		{"leader epochs of a voter, and an empty segment", "broker,controller", func(b *usedBroker) {
+			b.write(segment, "")
+			b.zero(epochStarts)
+		}, stops + `do not restore`},
+		{"topic id, and a zeroed segment", "broker", func(b *usedBroker) {
+			b.zero(segment, logName+"/partition.metadata")
+		}, replaces},
+		{"state of an observer, and an empty segment", "broker", func(b *usedBroker) {
+			b.write(segment, "")
+			b.zero(quorumState)
+		}, deletes + quorumState + "$"},
 
 		{"segment", "broker", corruptSegment, asks + "keep the metadata log"},
 		{"segment of a voter", "broker,controller", corruptSegment, asks + "without all records"},
