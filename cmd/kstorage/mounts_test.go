@@ -40,15 +40,37 @@ func runController(root fstest.MapFS, command string, logDirs ...string) (exit i
 func TestUnmountedVolume(t *testing.T) {
 	for _, command := range []string{
 		"format --auto", "format --cluster-id-from-quorum", "start --auto", "start --auto --dry-run", "recover --dry-run",
+		"start --standalone --dry-run", "start --standalone",
 	} {
 		point := t.TempDir()
 		dir := filepath.Join(point, "log")
 		exit, output := runController(withUnmountedVolume(point), command, dir)
 		if exit != 1 || !strings.Contains(output, "the volume of "+dir+" is not mounted") {
-			t.Errorf("%s: exit code %d:\n%s", command, exit, output)
+			t.Fatalf("%s: exit code %d:\n%s", command, exit, output)
 		}
 		if _, err := os.Stat(dir); err == nil {
 			t.Errorf("%s has created %s", command, dir)
+		}
+	}
+}
+
+func TestStandaloneNeedsNoProofOfAMount(t *testing.T) {
+	point := t.TempDir()
+	t.Chdir(point)
+	noMountinfo := withUnmountedVolume(point)
+	delete(noMountinfo, "proc/self/mountinfo")
+	for name, c := range map[string]struct {
+		root fstest.MapFS
+		dir  string
+	}{
+		"a relative path, as for make run": {withUnmountedVolume(point), "data"},
+		"another volume is missing":        {withUnmountedVolume(point + "/other"), point + "/data"},
+		"fstab is unreadable":              {fstest.MapFS{"etc/fstab": {Mode: os.ModeDir}}, point + "/data"},
+		"the mounts are unknown":           {noMountinfo, point + "/data"},
+	} {
+		exit, output := runController(c.root, "start --standalone --dry-run", c.dir)
+		if exit != 0 || !strings.Contains(output, "as a new cluster") {
+			t.Errorf("%s: want a new cluster, got exit code %d:\n%s", name, exit, output)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func (s *session) previewFormat(
 		return "", err
 	}
 	if o.standalone.On {
-		plan, err := autoformat.PlanStandalone(conf, options)
+		plan, err := autoformat.PlanStandalone(conf, options, s.Root)
 		if plan == nil {
 			return "", s.explain(err)
 		}

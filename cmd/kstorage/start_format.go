@@ -29,7 +29,7 @@ func (s *session) formatStandalone(o *startOptions, in config.Input, conf *confi
 	if err != nil {
 		return err
 	}
-	plan, err := autoformat.PlanStandalone(conf, options)
+	plan, err := autoformat.PlanStandalone(conf, options, s.Root)
 	if plan == nil {
 		return s.explain(err)
 	}

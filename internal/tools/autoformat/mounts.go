@@ -48,6 +48,22 @@ func checkMounts(root fs.FS, dirs directories) (warnings []string, err error) {
 	return warnings, errors.Join(errs...)
 }
 
+// refuseMissingVolumes is the check of start --standalone, which must also work in a sandbox or a source checkout. So
+// it passes if the mounts are unknown, and it skips a relative path, which lies wherever the user runs the command.
+func refuseMissingVolumes(root fs.FS, dirs directories) error {
+	table := readMountTable(root)
+	var problems []*problem.Problem
+	for _, dir := range dirs.Dirs {
+		if !filepath.IsAbs(dir.Path) {
+			continue
+		}
+		if p := table.explainUnmounted(dir.Path, realPath(dir.Path)); p != nil {
+			problems = append(problems, p)
+		}
+	}
+	return problem.Join(problems)
+}
+
 // judge returns a problem unless the volume of a directory is known to be mounted. path is the real path of dir.
 func (t mountTable) judge(dir, path string) *problem.Problem {
 	unknown := &problem.Problem{What: "cannot see whether the volume of " + dir + " is mounted"}
@@ -62,6 +78,11 @@ func (t mountTable) judge(dir, path string) *problem.Problem {
 		unknown.Fix = "mount /proc, and let this user read it"
 		return unknown
 	}
+	return t.explainUnmounted(dir, path)
+}
+
+// explainUnmounted is findUnmounted with all ways out.
+func (t mountTable) explainUnmounted(dir, path string) *problem.Problem {
 	p := t.findUnmounted(dir, path)
 	if p != nil {
 		p.Fix += "\nin a systemd unit, set RequiresMountsFor=" + path + "\n" +

@@ -2,6 +2,7 @@ package autoformat
 
 import (
 	"errors"
+	"io/fs"
 	"strings"
 
 	"kstorage/features"
@@ -14,8 +15,9 @@ import (
 	"kstorage/metaprops"
 )
 
-// PlanStandalone plans a new cluster for start --standalone. It returns nil if no directory is empty.
-func PlanStandalone(conf *config.Config, o format.Options) (*format.Plan, error) {
+// PlanStandalone plans a new cluster for start --standalone. It returns nil if no directory is empty. It takes root as
+// Options has it.
+func PlanStandalone(conf *config.Config, o format.Options, root fs.FS) (*format.Plan, error) {
 	dirs := readDirectories(conf)
 	if len(dirs.In(metaprops.Empty)) == 0 {
 		return nil, nil
@@ -32,7 +34,7 @@ func PlanStandalone(conf *config.Config, o format.Options) (*format.Plan, error)
 	if p := conf.RefuseNewCluster(o.LocalHostName); p != nil {
 		return nil, p
 	}
-	if _, err := checkMounts(nil, dirs); err != nil { // all directories are empty, so there is no warning
+	if err := refuseMissingVolumes(root, dirs); err != nil {
 		return nil, err
 	}
 	// The id is always new. With the old id and empty metadata, the brokers would delete their partitions.
