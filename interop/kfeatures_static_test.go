@@ -23,11 +23,15 @@ func staticController(t *testing.T, release string) func(command string) result 
 	}
 }
 
+const onlyKstorage = `fix: +only kstorage nodes support .* run: kfeatures .*plan`
+
 // Kafka's controller applies kraft.version before it refuses another level of the same request.
 func TestRefusedUpgradeLeavesQuorumStatic(t *testing.T) {
 	t.Parallel()
 	run := staticController(t, "4.4")
-	run("upgrade --release-version 4.4-KIP1262").require(t, 1, `Could not upgrade kraft.version to 1\. .* 7-33`)
+	refused := run("upgrade --release-version 4.4-KIP1262")
+	refused.require(t, 1, `Could not upgrade kraft.version to 1\. .* 7-33`)
+	refused.require(t, 1, onlyKstorage)
 	run("plan").require(t, 0, `kraft.version +0 `)
 	run("upgrade --release-version 4.4").require(t, 0, "kraft.version was upgraded to 1")
 	run("plan").require(t, 0, `kraft.version +1 `)
@@ -40,6 +44,7 @@ func TestOldLeaderRaisesTheOtherLevels(t *testing.T) {
 	upgraded.require(t, 0, "metadata.version was upgraded")
 	upgraded.require(t, 0, "kraft.version=1 is left out")
 	run("plan").require(t, 0, `(?s)metadata.version +3.9-IV0.*kraft.version +0 `)
+	run("upgrade --release-version 4.4-KIP1262").require(t, 1, onlyKstorage)
 }
 
 // startStaticVoters starts some of the voters with a release of Kafka, at 3.9-IV0, and does not wait for them.

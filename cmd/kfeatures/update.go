@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,7 +105,7 @@ func (s *session) report(ctx context.Context, o *changeOptions, cluster *client.
 			What:     fmt.Sprintf("%d out of %d operation(s) failed.", failed, len(wanted)),
 		}
 		if s.Command == upgrade {
-			total.Fix = s.fixUpgradeWithoutID(versionIn(u.before), versionIn(wanted))
+			total.Fix = cmp.Or(s.fixUpgradeWithoutID(versionIn(u.before), versionIn(wanted)), s.fixUpgradeOfKafka(o, u))
 		}
 		printErr := s.printUpdate(document, out.String())
 		return errors.Join(printErr, total, u.Obstacle, s.explain(u.Err))

@@ -34,6 +34,17 @@ func (s *session) fixUpgradeWithoutID(present, wanted features.MetadataVersion) 
 	return ""
 }
 
+// fixUpgradeOfKafka explains why Kafka nodes block a level with ClusterIdRecord, or returns "". The refusal has only a
+// range of numbers, as if a newer Kafka would do.
+func (s *session) fixUpgradeOfKafka(o *changeOptions, u levelUpdate) string {
+	isByKafka := func(refusal error) bool { return client.BlockedByKafka(refusal, o.releaseVersion.IsSet()) }
+	if !client.ExcludesKafka(u.wanted) || !slices.ContainsFunc(u.Refused, isByKafka) {
+		return ""
+	}
+	return fmt.Sprintf("only kstorage nodes support metadata.version %v; to see the levels that this cluster supports, "+
+		"run: %v", versionIn(u.wanted), s.Connection().Kfeatures("plan"))
+}
+
 // kafkaCannotJoin names the cost of such a level.
 func (s *session) kafkaCannotJoin(level features.MetadataVersion) string {
 	return fmt.Sprintf("Apache Kafka cannot join a cluster at metadata.version %v; %s", level, s.howKafkaCanJoin(level))

@@ -63,3 +63,16 @@ func blockerOf(r *remote.Refusal) (_ blocker, found bool) {
 	level, _ := strconv.ParseInt(m[3], 10, 16)
 	return blocker{id: int32(id), broker: m[1] == "Broker", newest: features.MetadataVersion(level)}, true
 }
+
+// BlockedByKafka reports whether a node without any level of KIP-1262 has caused the refusal of such a level. ofRelease
+// is set if the request had the levels of a release, because the refusal may then name any of its features.
+func BlockedByKafka(refusal error, ofRelease bool) bool {
+	r, isRefusal := errors.AsType[*remote.Refusal](refusal)
+	if !isRefusal {
+		return false
+	}
+	if b, found := blockerOf(r); found {
+		return b.newest < features.KIP1262
+	}
+	return ofRelease && lacksLevel(r)
+}
