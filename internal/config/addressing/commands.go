@@ -53,10 +53,10 @@ func RouteTo(c Registered, all []Registered, ofCommand []string) Route {
 		}
 	}
 	i := slices.IndexFunc(ofCommand, func(address string) bool { return leadAlike(address, c.Entry) })
-	if i >= 0 && !mayLeadToAny(c.Entry, entries) {
+	if i >= 0 && !MayLeadToAny(c.Entry, entries) {
 		return Route{Address: ofCommand[i]}
 	}
-	return Route{Address: c.Advertised, Ambiguous: mayLeadToAny(c.Advertised, slices.Concat(advertised, entries))}
+	return Route{Address: c.Advertised, Ambiguous: MayLeadToAny(c.Advertised, slices.Concat(advertised, entries))}
 }
 
 // leadAlike reports whether two addresses are the same, apart from their spelling of "this machine".
@@ -66,9 +66,9 @@ func leadAlike(a, b string) bool {
 	return Same(a, b) || (IsLocalhost(a) && IsLocalhost(b) && portOfA == portOfB)
 }
 
-// mayLeadToAny reports whether the node at one of others may respond at an address. On that node's machine, it also
+// MayLeadToAny reports whether the node at one of others may respond at an address. On that node's machine, it also
 // responds at localhost.
-func mayLeadToAny(address string, others []string) bool {
+func MayLeadToAny(address string, others []string) bool {
 	_, port := split(address)
 	return slices.ContainsFunc(others, func(other string) bool {
 		_, otherPort := split(other)

@@ -25,6 +25,18 @@ func withoutUsers(t *testing.T) server {
 	})
 }
 
+func saslSettings(t *testing.T, mechanism, module string) Settings {
+	file := filepath.Join(t.TempDir(), "client.properties")
+	text := "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=" + mechanism +
+		"\nsasl.jaas.config=org.apache.kafka.common.security." + module + ` required username="u" password="p";`
+	writeErr := os.WriteFile(file, []byte(text), 0o600)
+	settings, _, readErr := ReadSettings(file, textfile.ReadRaw)
+	if err := errors.Join(writeErr, readErr); err != nil {
+		t.Fatal(err)
+	}
+	return settings
+}
+
 func TestRefusedUserIsAwaited(t *testing.T) {
 	for _, test := range []struct {
 		reason            string
@@ -37,14 +49,7 @@ func TestRefusedUserIsAwaited(t *testing.T) {
 		{"the command does not wait", "SCRAM-SHA-512", "scram.ScramLoginModule", false, true, noRetry},
 		{"the users are in a file", "PLAIN", "plain.PlainLoginModule", true, true, noRetry},
 	} {
-		file := filepath.Join(t.TempDir(), "client.properties")
-		text := "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=" + test.mechanism +
-			"\nsasl.jaas.config=org.apache.kafka.common.security." + test.module + ` required username="u" password="p";`
-		writeErr := os.WriteFile(file, []byte(text), 0o600)
-		settings, _, readErr := ReadSettings(file, textfile.ReadRaw)
-		if err := errors.Join(writeErr, readErr); err != nil {
-			t.Fatal(err)
-		}
+		settings := saslSettings(t, test.mechanism, test.module)
 		synctest.Test(t, func(t *testing.T) {
 			k := newTalk(t, network{"c2:1": withoutUsers(t)}, "c2:1", true)
 			k.options.Settings = settings

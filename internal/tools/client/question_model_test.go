@@ -46,6 +46,8 @@ type model struct {
 	noEndpoints bool                     // DescribeQuorum has no addresses
 	refusals    map[kmsg.Key]*kerr.Error // of the brokers; that of DescribeConfigs is for topics
 	hidesTopic  bool                     // the user may not describe t
+
+	listeners map[int32][]metadata.Endpoint // in the registrations of the brokers; nil: one without security each
 }
 
 var modelBrokers = []int32{4, 5, 6}
@@ -53,7 +55,8 @@ var modelBrokers = []int32{4, 5, 6}
 func newModel(t *testing.T) *model { return &model{t: t, voters: []int32{1, 2, 3}, isr: modelBrokers} }
 
 func (m *model) network() network {
-	apis := slices.Concat(quorumAPIs, []int16{int16(kmsg.Fetch), int16(kmsg.DescribeConfigs)})
+	apis := slices.Concat(quorumAPIs, []int16{int16(kmsg.Fetch), int16(kmsg.DescribeConfigs),
+		int16(kmsg.SASLHandshake), int16(kmsg.SASLAuthenticate)})
 	brokerAPIs := slices.Concat(apis, []int16{int16(kmsg.Metadata), int16(kmsg.DescribeACLs),
 		int16(kmsg.DescribeLogDirs), int16(kmsg.ListPartitionReassignments)})
 	nodes := network{}
@@ -94,6 +97,9 @@ func (m *model) batches() (batches [][]byte) {
 		b := metadata.Broker{ID: id, InControlledShutdown: id == m.shuttingDown,
 			Fenced: id == m.rolledBack, MigratingZooKeeper: slices.Contains(m.onZooKeeper, id),
 			Endpoints: []metadata.Endpoint{{Host: fmt.Sprint("b", id), Port: 1}}}
+		if m.listeners != nil {
+			b.Endpoints = m.listeners[id]
+		}
 		records = append(records, b.Record(21))
 	}
 	records = append(records, &record.Topic{Name: "t", TopicID: topicID}, &record.Partition{

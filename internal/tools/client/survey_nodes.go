@@ -38,7 +38,8 @@ type nodeReport struct {
 	configs         evidence.Value[configs]
 	asBroker        bool // a broker has responded
 	usesZooKeeper   bool // that broker runs in ZooKeeper mode
-	portClosed      bool // its machine has refused or closed a connection
+	portClosed      bool // its machine has refused or closed a connection, for another reason than refusesLogin
+	refusesLogin    bool // see isLoginRefusedByBroker
 	appliesMetadata evidence.Fact
 }
 
@@ -114,53 +115,6 @@ func (s *surveyor) addRanges(n *health.Node, r nodeReport) (outdated bool) {
 	return running > registered
 }
 
-// addResponses records which brokers respond. A broker that was killed and restarted fetches long before it serves, and
-// stays in the ISR until it is fenced.
-func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
-	// A firewall may keep a client of the controllers from all brokers. Then a missing response proves nothing.
-	// Neither does it for the health of a cluster that the client reaches only through a tunnel to one broker.
-	mustReachBrokers := !s.cluster.options.Controllers && s.Stopping != nil
-	if mustReachBrokers || slices.ContainsFunc(reports, func(r nodeReport) bool { return r.asBroker }) {
-		s.reachedBrokers = true
-	}
-	unconfirmed := false
-	for i, r := range reports {
-		n := s.view.Node(ids[i])
-		n.PortClosed = r.portClosed
-		isOutOfReach := n.Broker.IsYes() && !r.asBroker && !r.portClosed
-		if isOutOfReach && s.mayHaveRolledBack(n) {
-			s.unseen("this client does not reach broker %d, so it cannot see whether a rollback has returned that "+
-				"broker to ZooKeeper, where it would still serve its partitions", n.ID)
-		}
-		switch {
-		case n.Unfenced.IsYes() && n.HasBrokerRole.IsNo(): // only its controller has restarted
-			n.Responds = evidence.No()
-		case !s.reachedBrokers:
-			if n.Unfenced.IsYes() {
-				unconfirmed = true
-			}
-		case r.asBroker, r.portClosed, s.Stopping != nil:
-			n.Responds = evidence.Is(r.asBroker)
-		case n.Broker.IsYes() && n.Unfenced.IsYes(): // the cause may be this machine's network
-			s.unseen("this client does not reach broker %d, so it counts as up because it fetches", n.ID)
-		}
-	}
-	if unconfirmed {
-		s.warnOfUnreachedBrokers()
-	}
-}
-
-func (s *surveyor) warnOfUnreachedBrokers() {
-	const countsAsUp = "that has crashed and is starting again counts as up until it is fenced"
-	if s.cluster.options.Controllers && !s.sharesProtocol {
-		s.unseen("no listener of the brokers has the security protocol of this command, so a broker %s: connect with "+
-			"--bootstrap-server instead, and pass that listener's client settings with --command-config", countsAsUp)
-		return
-	}
-	s.unseen("no broker responds to this client at its advertised address, so one %s: "+
-		"use --bootstrap-server on a machine that reaches all brokers", countsAsUp)
-}
-
 // askNode tries the addresses of a node in turn, until one has given what the survey needs.
 func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
 	addresses := s.addresses[id]
@@ -188,7 +142,10 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
 	}
 	if err != nil {
 		r.configs = evidence.Missing[configs]("%s", reasons(err))
-		if !remote.Classify(err).IsOutOfReach() {
+		switch {
+		case s.isLoginRefusedByBroker(n, err):
+			r.refusesLogin = true
+		case !remote.Classify(err).IsOutOfReach():
 			r.portClosed = true
 		}
 		return
