@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"kstorage/interop/sweep"
 )
 
 // TestPrintedProperties deletes the meta.properties of a combined Kafka node, and writes the file that --auto prints.
@@ -29,7 +31,7 @@ func TestPrintedProperties(t *testing.T) {
 		t.Fatal(err)
 	}
 	refusal := byKstorage.run(t, n, "format", "--auto")
-	printed := strings.Join(regexp.MustCompile(`(?m)^ +[a-z.]+=.*\n`).FindAllString(refusal.stderr, -1), "")
+	printed := printedProperties(refusal)
 	if refusal.exit != 1 || directoryID.FindString(printed) != want {
 		t.Fatalf("want %s: %s", want, refusal)
 	}
@@ -39,4 +41,41 @@ func TestPrintedProperties(t *testing.T) {
 	}
 	c.start(t, ofKafka, n)
 	checkRecords(t, n, "orders", 2)
+}
+
+// No other file of a lone Kafka node has its cluster id, so the node keeps its records under a new one.
+func TestLoneNodeTakesANewClusterID(t *testing.T) {
+	t.Parallel()
+	for _, quorum := range []string{"dynamic", "static"} {
+		t.Run(quorum, func(t *testing.T) {
+			n := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1"})
+			if quorum == "static" {
+				sweep.Only(t)
+				byKstorage.format(t, n.write(t, staticVoters(n)))
+			} else {
+				byKstorage.format(t, n.write(t, bootstrapServers(n)), "--standalone")
+			}
+			c := &brokerCluster{servers: map[int]*server{}, admin: []string{"--bootstrap-server", n.brokerAddress()}}
+			c.start(t, ofKafka, n)
+			c.create(t, "orders", "--partitions 2 --replication-factor 1")
+			produce(t, n, "orders")
+			stopServers(t, c.servers[1])
+
+			file := filepath.Join(n.metadata, "meta.properties")
+			if err := os.Remove(file); err != nil {
+				t.Fatal(err)
+			}
+			refusal := byKstorage.run(t, n, "format", "--auto")
+			refusal.require(t, 1, "a new id will do.*: kstorage random-uuid ")
+			newID := kstorage(t, n.dir(), nil, "random-uuid").stdout
+			writeFile(t, file, strings.TrimSpace(printedProperties(refusal))+newID)
+			requireExit0(t, byKstorage.run(t, n, "format", "--auto"))
+			c.start(t, ofKafka, n)
+			checkRecords(t, n, "orders", 2)
+		})
+	}
+}
+
+func printedProperties(refusal result) string {
+	return strings.Join(regexp.MustCompile(`(?m)^ +[a-z.]+=.*\n`).FindAllString(refusal.stderr, -1), "")
 }

@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
 )
@@ -42,6 +43,7 @@ type traces struct {
 	hasLog     bool                  // the directory has a metadata log
 	voter      uuid.UUID             // the node's id among the voters of a log in this directory, or uuid.Nil
 	image      *metadata.Image       // of the node's log; nil if it is unknown
+	voters     []raft.NodeID         // of the node's log; nil if they are unknown
 }
 
 func readTraces(fsys disk.FS, e metaprops.Ensemble, dir string, nodeID int32) traces {
@@ -56,11 +58,36 @@ func readTraces(fsys disk.FS, e metaprops.Ensemble, dir string, nodeID int32) tr
 		t.hasLog = true
 		t.voter = VoterDirectoryID(NewestVoters(fsys, files), nodeID)
 	}
-	o, err := loadOutline(readOnlyFS{FS: fsys}, disk.Join(logDir, checkpoint.MetadataDir))
+	var o Outline
+	recovered, err := openAndLoad(readOnlyFS{FS: fsys}, disk.Join(logDir, checkpoint.MetadataDir), o.load)
 	if err == nil && o.Skipped.What == "" {
 		t.image = o.Image
+		t.voters = voterIDs(recovered)
 	}
 	return t
+}
+
+// voterIDs returns the newest voters of a dynamic or a static quorum.
+func voterIDs(recovered raft.Recovered) (ids []raft.NodeID) {
+	version, voters := recovered.Quorum()
+	if version == 0 {
+		return staticVoters(recovered)
+	}
+	for _, v := range voters {
+		ids = append(ids, v.Key.NodeID)
+	}
+	return ids
+}
+
+// showsOnlyThisNode reports whether the log has this node's broker, and no other node. The registrations are not
+// enough, because no controller registers below metadata.version 3.7-IV0.
+func (t traces) showsOnlyThisNode() bool {
+	if t.image == nil || t.image.Broker(t.nodeID) == nil || len(t.image.Brokers()) > 1 {
+		return false
+	}
+	isOther := func(c *metadata.Controller) bool { return c.ID != t.nodeID }
+	isOnlyVoter := slices.Equal(t.voters, []raft.NodeID{raft.NodeID(t.nodeID)})
+	return isOnlyVoter && !slices.ContainsFunc(t.image.Controllers(), isOther)
 }
 
 func (t traces) fix() string {
@@ -91,6 +118,10 @@ func (t traces) fix() string {
 	}
 	if p.ClusterID == "" {
 		lines = append(lines, "complete the last line from another node of the cluster in which this directory was used")
+	}
+	if p.ClusterID == "" && t.showsOnlyThisNode() {
+		lines = append(lines, "if this is the cluster's only node, a new id will do, the same in all its directories: "+
+			logdir.NewIDHint)
 	}
 	if t.hasLog && len(t.partitions) == 0 {
 		lines = append(lines, "also write these lines if you have moved the node's metadata log here")

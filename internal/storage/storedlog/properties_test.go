@@ -111,6 +111,40 @@ func TestPrintedClusterID(t *testing.T) {
 	}
 }
 
+func TestNewClusterIDOnlyForALoneNode(t *testing.T) {
+	self := []raft.NodeID{1}
+	for name, c := range map[string]struct {
+		brokers, controllers []int32
+		voters               []raft.NodeID
+		marker               *metaprops.Properties
+		offered              bool
+	}{
+		"a lone combined node":       {brokers: []int32{1}, controllers: []int32{1}, voters: self, offered: true},
+		"the same below 3.7-IV0":     {brokers: []int32{1}, voters: self, offered: true},
+		"a lone controller":          {controllers: []int32{1}, voters: self},
+		"only another broker":        {brokers: []int32{2}, voters: self},
+		"a second broker":            {brokers: []int32{1, 2}, voters: self},
+		"a controller that observes": {brokers: []int32{1}, controllers: []int32{1, 2}, voters: self},
+		"an unregistered voter":      {brokers: []int32{1}, voters: []raft.NodeID{1, 2}},
+		"a broker below 3.7-IV0":     {brokers: []int32{1}, voters: []raft.NodeID{2}},
+		"the voters are unknown":     {brokers: []int32{1}},
+		"the marker has the id": {brokers: []int32{1}, voters: self,
+			marker: new(formattedDir("/lost", 1, diskA).Properties)},
+	} {
+		image := metadata.NewImage()
+		for _, id := range c.brokers {
+			must(t, image.Replay(&record.RegisterBroker{Version: 3, BrokerID: id}, 0))
+		}
+		for _, id := range c.controllers {
+			must(t, image.Replay(&record.RegisterController{ControllerID: id}, 0))
+		}
+		fix := traces{nodeID: 1, image: image, voters: c.voters, marker: c.marker}.fix()
+		if strings.Contains(fix, "random-uuid") != c.offered {
+			t.Errorf("%s: want the offer of a new id: %t, got:\n%s", name, c.offered, fix)
+		}
+	}
+}
+
 func TestNoFileForTheDirectoryOfAnotherNode(t *testing.T) {
 	fix := traces{nodeID: 2, marker: new(formattedDir("/lost", 1, diskA).Properties), voter: diskC}.fix()
 	if strings.Contains(fix, "directory.id") || !strings.Contains(fix, "is node 1's") {
