@@ -43,6 +43,12 @@ func OnSeveralMachines(voters map[int32]string) bool {
 	return spansMachines(slices.DeleteFunc(addressesOf(voters), IsWildcard))
 }
 
+// WouldStoreWildcard reports whether the controller advertises [::] to a dynamic quorum on several machines. Such a
+// quorum elects its first leader at the listed addresses, but then stores one that leads each machine to itself.
+func (f File) WouldStoreWildcard() bool {
+	return len(f.Entries) == 0 && IsWildcard(f.Advertised) && spansMachines(f.List)
+}
+
 func namesNoMachine(address string) bool {
 	host, _ := split(address)
 	return isLocalName(host) || IsWildcard(address)

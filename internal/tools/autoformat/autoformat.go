@@ -184,6 +184,9 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 	if oldClusterFile == "" {
 		n.noBootstrap = n.refuseNewCluster()
 	}
+	if n.Config.Addresses().WouldStoreWildcard() { // like localhost, it is none of the listed addresses
+		n.self = ""
+	}
 	n.joinOnly = n.whyJoinOnly(oldClusterFile)
 	if n.bootstraps() {
 		n.warnOfIgnoredMigration()

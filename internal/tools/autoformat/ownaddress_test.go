@@ -101,3 +101,30 @@ func TestOwnAddress(t *testing.T) {
 		})
 	}
 }
+
+func TestWildcardBootstrapsNoDynamicQuorumOfSeveralMachines(t *testing.T) {
+	const (
+		wildcard   = "listeners=PLAINTEXT://:9092,CONTROLLER://[::]:9093 "
+		machines   = listKey + "=k1:9093,k2:9093,k3:9093"
+		advertised = "advertised.listeners=PLAINTEXT://:9092,CONTROLLER://k1:9093"
+		bootstraps = "error.*it waits for the initial voters "
+	)
+	for name, c := range map[string]struct{ settings, want string }{
+		"three machines":  {machines, `error.*only joins, because .* \[::\]:9093.*set ` + advertised + "\n"},
+		"after the fix":   {machines + " " + advertised, bootstraps},
+		"a static quorum": {machines + " controller.quorum.voters=1@k1:9093,2@k2:9093,3@k3:9093", bootstraps},
+		"one machine":     {listKey + "=k1:9093,k1:9094,localhost:9095", bootstraps},
+		"a lone voter":    {listKey + "=k1:9093", "bootstrapped"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := debianHost(t, wildcard+c.settings)
+			o.Waits = func(*problem.Problem) {}
+			synctest.Test(t, func(t *testing.T) { matches(t, textOf(Run(t.Context(), o)), c.want) })
+		})
+	}
+	t.Run("a formatted node", func(t *testing.T) {
+		m := newMachine(t, "controller", "listeners=C://[::]:9093")
+		m.format()
+		m.expect(m.options(), "nothing$")
+	})
+}
