@@ -332,6 +332,8 @@ func TestLimitsOfRefusals(t *testing.T) {
 		"brokers share a directory id":      {refused(DirectoryIDTaken), node{change: all(shared, combined)}},
 		"that directory is not in log.dirs": {accepted, node{change: all(shared, combined, ownDisk)}},
 		"only a metadata directory":         {accepted, node{change: all(ownDisk, func(o *Options) { o.LogDirs = nil })}},
+		"a broker shares the id of the first voter": {refused(DirectoryIDTaken),
+			node{change: all(withVoters("0@c0:9093:"+idA+",1@c1:9093:"+idA), combined)}},
 		"no listener on a node that joins": {accepted,
 			node{change: all(joining, func(o *Options) { o.ControllerListener.Name = "" })}},
 		"an exact id with a blank":          {accepted, node{change: all(withID("a "), exact)}},
