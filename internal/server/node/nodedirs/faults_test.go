@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"io/fs"
 	"slices"
 	"strings"
 	"syscall"
@@ -63,6 +64,27 @@ func TestSingleFailureOfADirectory(t *testing.T) {
 				t.Errorf("the directories %v are online", ids)
 			}
 		})
+	}
+}
+
+// failingCloses is a disk that reports the failure of a new file only when the file is closed, as NFS may.
+type failingCloses struct{ disk.FS }
+
+func (d failingCloses) Create(name string, perm fs.FileMode) (disk.File, error) {
+	f, err := d.FS.Create(name, perm)
+	return failingCloser{f}, err
+}
+
+type failingCloser struct{ disk.File }
+
+func (failingCloser) Close() error { return syscall.EIO }
+
+// If the new file stayed open, the garbage collector would close it, and the running node would lose its lock.
+func TestNewLockFileIsClosed(t *testing.T) {
+	d := files{"/d1/meta.properties": metaProperties(1, clusterA, dirA)}.disk(t)
+	_, _, err := openOn(failingCloses{d}, controllerOn("/d1"))
+	if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), logdir.LockFile) {
+		t.Errorf("got %v, want the error from closing %s", err, logdir.LockFile)
 	}
 }
 

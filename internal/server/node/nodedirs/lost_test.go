@@ -158,8 +158,10 @@ func TestCheckFindsALostLog(t *testing.T) {
 func TestMissingMetadataDirectoryIsNoLostLog(t *testing.T) {
 	own := metaProperties(1, clusterA, dirB)
 	d := files{"/d2/meta.properties": own, "/d2/" + logdir.MarkerName: own}.disk(t)
-	if _, _, err := openOn(d, voterOn("/d1", "/d2")); err == nil || isLostLog(err) {
-		t.Errorf("got %v", err)
+	const want = "No `meta.properties` found in /d1"
+	_, _, err := openOn(d, voterOn("/d1", "/d2"))
+	if err == nil || !strings.Contains(err.Error(), want) || isLostLog(err) {
+		t.Errorf("got %v, want only %q", err, want)
 	}
 }
 

@@ -3,6 +3,7 @@ package nodedirs
 import (
 	"bytes"
 	"errors"
+	"strings"
 	"testing"
 
 	"kstorage/internal/kraft/raft"
@@ -32,8 +33,13 @@ func TestVoterNeedsItsDirectoryID(t *testing.T) {
 		"a broker":                     {brokerOn("/d1"), "", false},
 	} {
 		d := files{"/d1/meta.properties": metaProperties(1, clusterA, c.id), zeroFile: zero}.disk(t)
-		if _, _, err := openOn(d, c.s); (err != nil) != c.refused {
-			t.Errorf("%s: got %v", name, err)
+		_, _, err := openOn(d, c.s)
+		lacksID := err != nil && strings.Contains(err.Error(), "/d1/meta.properties has no directory.id")
+		switch {
+		case c.refused && !lacksID:
+			t.Errorf("%s: got %v, want a refusal because of the missing directory.id", name, err)
+		case !c.refused && err != nil:
+			t.Errorf("%s: got %v, want no error", name, err)
 		}
 	}
 }
