@@ -5,8 +5,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -159,6 +161,34 @@ func (n *network) command(settings ...string) *Command {
 		Config: configOf(n.t, append(n.settings(1), settings...)...),
 		Dial:   n.dial, Listen: n.listen, Lookup: n.lookup, Root: fstest.MapFS{}, Random: rand.Reader, Now: time.Now,
 		Progress: func(string) {},
+	}
+}
+
+// confirmed is command with the cluster id, and with copies of both brokers, so that it waits for no call.
+func (n *network) confirmed(settings ...string) *Command {
+	c := n.command(settings...)
+	c.From = []string{n.store(bootstrapped(n.t), 4), n.store(bootstrapped(n.t), 5)}
+	c.ClusterID = clusterID
+	return c
+}
+
+// A directory at the temporary name of the snapshot stops the write, also for root.
+func TestFailedWriteFailsTheCommand(t *testing.T) {
+	for _, formatted := range []bool{true, false} {
+		inNetwork(t, func(t *testing.T, n *network) {
+			if formatted {
+				n.store(bootstrapped(t), 1)
+			}
+			c := n.confirmed()
+			c.DryRun = true
+			planned, err := c.Run(t.Context())
+			must(t, err)
+			must(t, os.MkdirAll(filepath.Join(planned.File+partSuffix, "obstacle"), 0o755))
+			c.DryRun = false
+			if _, err := c.Run(t.Context()); !errors.Is(err, fs.ErrExist) {
+				t.Errorf("formatted is %t: got %v, want the error of the directory that is not empty", formatted, err)
+			}
+		})
 	}
 }
 

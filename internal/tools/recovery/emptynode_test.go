@@ -2,10 +2,12 @@ package recovery
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"kstorage/checkpoint"
@@ -75,6 +77,34 @@ func TestInterruptedFormat(t *testing.T) {
 			return
 		}
 	}
+}
+
+func TestFormatOnFullDisk(t *testing.T) {
+	for step := 1; ; step++ {
+		d := crashdisk.New()
+		bootstrapped(t).store(d, 4)
+		n, p := planEmpty(t, d, 1)
+		d.FailAt(d.Steps()+step, syscall.ENOSPC)
+		err := n.Write(d, p)
+		if !d.Faulted() {
+			must(t, err)
+			return
+		}
+		if !errors.Is(err, syscall.ENOSPC) {
+			t.Errorf("step %d (%s): got %v, want ENOSPC", step, d.LastStep(), err)
+		}
+	}
+}
+
+func TestDataDirectoryOfAnotherNode(t *testing.T) {
+	inNetwork(t, func(t *testing.T, n *network) {
+		data := n.store(bootstrapped(t), 2)
+		must(t, os.RemoveAll(filepath.Join(data, checkpoint.MetadataDir)))
+		c := n.confirmed("log.dirs=" + filepath.Join(n.root, "n1") + "," + data)
+		if _, err := c.Run(t.Context()); !errors.As(err, new(*metaprops.NodeIDError)) {
+			t.Errorf("got %v, want a NodeIDError", err)
+		}
+	})
 }
 
 func TestLogWithoutPropertiesIsNotFormatted(t *testing.T) {

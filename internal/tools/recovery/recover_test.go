@@ -292,12 +292,13 @@ func TestFailedRecovery(t *testing.T) {
 		before := tree(t, d, dir)
 		p := mustPlan(t, d, o, dir)
 		d.FailAt(d.Steps()+step, syscall.ENOSPC)
-		err := p.write(withoutLinks{d}) // a link that fails is no failure
-		if err == nil {
+		err := new(Directory).Write(withoutLinks{d}, p) // a link that fails is no failure
+		if !d.Faulted() {
+			must(t, err)
 			return
 		}
 		if after := tree(t, d, dir); !errors.Is(err, syscall.ENOSPC) || after != before {
-			t.Errorf("step %d (%s): %v\n%s", step, d.LastStep(), err, after)
+			t.Errorf("step %d (%s): got %v, want ENOSPC and unchanged files\n%s", step, d.LastStep(), err, after)
 		}
 	}
 }
