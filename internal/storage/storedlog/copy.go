@@ -380,7 +380,11 @@ func (c *Copy) setVoters(recovered raft.Recovered) {
 			"use the copy of another node")
 	}
 	if !c.Dynamic { // the files have only the ids of static voters, and their registrations have the addresses
-		for _, id := range staticVoters(recovered) {
+		ids := recovered.QuorumState.Voters
+		if len(ids) == 0 { // as on a node that has only controller.quorum.bootstrap.servers
+			ids = LastElection(recovered)
+		}
+		for _, id := range ids {
 			v := raft.Voter{Key: raft.ReplicaKey{NodeID: id}}
 			if r := c.registration(int32(id)); r != nil {
 				for _, e := range r.Endpoints {
@@ -409,14 +413,6 @@ func (c *Copy) checkDirectoryID(d metaprops.Dir) {
 	if p := CopiedDisk(d, c.Image.Brokers()); p != nil {
 		c.Problems = append(c.Problems, p)
 	}
-}
-
-// staticVoters returns the voters of a static quorum, or nil if the files do not show them.
-func staticVoters(recovered raft.Recovered) []raft.NodeID {
-	if len(recovered.QuorumState.Voters) == 0 { // as on a node that has only controller.quorum.bootstrap.servers
-		return LastElection(recovered)
-	}
-	return recovered.QuorumState.Voters
 }
 
 // LastElection returns the voters of the last election in the log, or nil.

@@ -62,18 +62,17 @@ func readTraces(fsys disk.FS, e metaprops.Ensemble, dir string, nodeID int32) tr
 	recovered, err := openAndLoad(readOnlyFS{FS: fsys}, disk.Join(logDir, checkpoint.MetadataDir), o.load)
 	if err == nil && o.Skipped.What == "" {
 		t.image = o.Image
-		t.voters = voterIDs(recovered)
+		t.voters = voterIDs(o, recovered.QuorumState)
 	}
 	return t
 }
 
 // voterIDs returns the newest voters of a dynamic or a static quorum.
-func voterIDs(recovered raft.Recovered) (ids []raft.NodeID) {
-	version, voters := recovered.Quorum()
-	if version == 0 {
-		return staticVoters(recovered)
+func voterIDs(log Outline, state raft.QuorumState) (ids []raft.NodeID) {
+	if len(log.Voters) == 0 {
+		return state.Voters
 	}
-	for _, v := range voters {
+	for _, v := range log.Voters {
 		ids = append(ids, v.Key.NodeID)
 	}
 	return ids
