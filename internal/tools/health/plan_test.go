@@ -145,6 +145,17 @@ func TestLatestNeedsValidation(t *testing.T) {
 	}
 }
 
+func TestReleaseNeedsValidation(t *testing.T) {
+	for name, target := range map[string]*Target{"refused": {Refusal: "a reason"}, "no verdict": {Failure: "a reason"}} {
+		target.Version = 29
+		target.Levels = ReleaseTarget(29).Levels
+		p := Planner{View: upgradable()}.Release(target)
+		if p.Levels != nil || len(p.Blockers) != 1 || !strings.Contains(p.Blockers[0].What, "a reason") {
+			t.Errorf("%s: raises %v, want only a blocker with the cluster's reason\n%s", name, p.Levels, text(p))
+		}
+	}
+}
+
 func TestPlanOfRelease(t *testing.T) {
 	v := cluster{voters: ids(1, 2, 3), brokers: ids(4), static: true, down: ids(3, 4)}.view()
 	at(v, "3.9", features.Level{Name: "share.version", Level: 2})

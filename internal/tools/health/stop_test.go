@@ -203,14 +203,18 @@ func TestCanUnregister(t *testing.T) {
 
 func TestCheckReplacement(t *testing.T) {
 	for name, test := range map[string]struct {
-		cluster // observer 9 is the successor of voter 3
-		want    error
+		cluster        // observer 9 fetches with the node id of voter 3
+		directory byte // of the successor
+		want      error
 	}{
-		"the disk is lost":          {cluster{down: ids(3)}, nil},
-		"the voter is up":           {cluster{}, ErrInvalidChange},
-		"the successor is down":     {cluster{down: ids(3, 9)}, ErrTooEarly},
-		"the successor is behind":   {cluster{down: ids(3), lagging: ids(9)}, ErrTooEarly},
-		"another voter is down too": {cluster{down: ids(2, 3)}, ErrNoMajority},
+		"the disk is lost":                 {cluster{down: ids(3)}, 9, nil},
+		"the voter is up":                  {cluster{}, 9, ErrInvalidChange},
+		"the successor is down":            {cluster{down: ids(3, 9)}, 9, ErrTooEarly},
+		"the successor is behind":          {cluster{down: ids(3), lagging: ids(9)}, 9, ErrTooEarly},
+		"the successor has never fetched":  {cluster{down: ids(3)}, 8, ErrTooEarly},
+		"its disk fetches as another node": {cluster{down: ids(3), brokers: ids(10)}, 10, ErrTooEarly},
+		"another voter is down too":        {cluster{down: ids(2, 3)}, 9, ErrNoMajority},
+		"the quorum is static":             {cluster{down: ids(3), static: true}, 9, ErrInvalidChange},
 	} {
 		test.voters = ids(1, 2, 3)
 		test.observers = ids(9)
@@ -223,10 +227,10 @@ func TestCheckReplacement(t *testing.T) {
 			}
 			w.Add(q)
 		}
-		p := w.CheckReplacement(w.Last.Voters[2], uuid.UUID{9})
+		p := w.CheckReplacement(w.Last.Voters[2], uuid.UUID{test.directory})
 		wrongKind := p != nil && !errors.Is(p, test.want)
 		if (p == nil) != (test.want == nil) || wrongKind {
-			t.Errorf("%s: %v", name, p)
+			t.Errorf("%s: %v, want %v", name, p, test.want)
 		}
 	}
 }
