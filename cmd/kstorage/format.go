@@ -116,8 +116,10 @@ kstorage format %[1]s --no-initial-controllers [OPTIONS]`, s.fileUsage()),
 		),
 		Description: optionalID +
 			`For a server older than Apache Kafka 4.4, pass --kafka-version and --cluster-id. Choosing an older
-metadata.version is not enough. If kstorage is in that Kafka's bin directory, you can omit --kafka-version. With --auto
-or --cluster-id-from-quorum, you need neither option.
+metadata.version is not enough. If kstorage is in that Kafka's bin directory, you can omit --kafka-version.
+
+--auto needs --kafka-version only if it finds no installed Kafka. It needs --cluster-id to join a cluster below
+metadata.version 3.7-IV0. --cluster-id-from-quorum needs neither option, but fails below that level.
 
 For Kafka 4.4, a controller's first voters, feature levels and users go into one file, the zero checkpoint.
 The command removes an old bootstrap.checkpoint from the directories that it formats.
