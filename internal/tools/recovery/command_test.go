@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"archive/tar"
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -172,6 +174,144 @@ func (n *network) confirmed(settings ...string) *Command {
 	return c
 }
 
+func mustRun(t *testing.T, c *Command) *Result {
+	t.Helper()
+	r, err := c.Run(t.Context())
+	must(t, err)
+	return r
+}
+
+// Each case has one reason against a confirmed recovery of node 1, whose log directories are n1 and data.
+func TestRefusedCommandWritesNothing(t *testing.T) {
+	const otherCluster = "version=1\nnode.id=1\ncluster.id=other\ndirectory.id=IPSRFnY5RtqEmJV5clXmdA\n"
+	file := func(name, content string) func(*network, *Command) {
+		return func(n *network, _ *Command) {
+			path := filepath.Join(n.root, name)
+			must(n.t, os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(content), 0o644))
+		}
+	}
+	for reason, test := range map[string]struct {
+		hasLog  bool // otherwise the node begins empty
+		setting string
+		prepare func(*network, *Command)
+		want    string
+	}{
+		"a broker": {setting: "process.roles=broker\nlisteners=PLAINTEXT://c1:9092",
+			want: "is not a controller"},
+		"the directory of another node": {hasLog: true, setting: "node.id=2", want: "belongs to node 1"},
+		"a port that no node can reach": {setting: "listeners=CONTROLLER://c1:0", want: "port 0"},
+		"the metadata directory of another cluster": {
+			prepare: file("n1/meta.properties", otherCluster), want: "not other"},
+		"a data directory of another cluster": {prepare: file("data/meta.properties", otherCluster), want: "not other"},
+		"a snapshot that no recovery has written": {want: "has a metadata log, but no meta.properties",
+			prepare: file("n1/__cluster_metadata-0/00000000000000000099-0000000002.checkpoint", "records")},
+		"another cluster is confirmed": {hasLog: true, want: "not other",
+			prepare: func(_ *network, c *Command) { c.ClusterID = "other" }},
+		"the log is in the data directory": {hasLog: true, want: "the metadata log is in",
+			prepare: func(n *network, c *Command) { must(n.t, os.Rename(c.Config.LogDirs[0], c.Config.LogDirs[1])) }},
+		"the node is locked": {hasLog: true, want: "the node is running", prepare: func(n *network, c *Command) {
+			dir, err := Lock(c.Config.MetadataLogDir)
+			must(n.t, err)
+			n.t.Cleanup(dir.Unlock)
+		}},
+		"a bootstrap server responds": {setting: "controller.quorum.bootstrap.servers=c9:9093",
+			prepare: func(n *network, _ *Command) { n.open("c9:9093") }, want: "a controller is still responding"},
+		"a configured voter responds": {setting: "controller.quorum.voters=1@c1:9093,9@c9:9093",
+			prepare: func(n *network, _ *Command) { n.open("c9:9093") }, want: "controller 9 is still responding"},
+		"a list that has lost an address": {setting: "controller.quorum.voters=1@c2:9093,1@c1:9093",
+			want: "does not count"},
+		"the data of a ZooKeeper broker": {want: "never migrated", prepare: func(n *network, c *Command) {
+			file("data/meta.properties", "version=0\nbroker.id=1\ncluster.id="+clusterID)(n, c)
+			file("data/t7-0/00000000000000000000.log", "records")(n, c)
+		}},
+		"no copy": {prepare: func(_ *network, c *Command) { c.From = nil }, want: "there is no metadata"},
+		"a copy is missing": {want: "has no metadata log",
+			prepare: func(n *network, c *Command) { c.From = append(c.From, filepath.Join(n.root, "none")) }},
+		"a copy is missing beside stdin": {want: "has no metadata log", prepare: func(n *network, c *Command) {
+			c.Stdin = archiveOf(n.t, c.From[0])
+			c.From = append(c.From, filepath.Join(n.root, "none"), Stdin)
+		}},
+		"stdin is empty": {want: "cannot read the tar stream", prepare: func(_ *network, c *Command) {
+			c.Stdin = strings.NewReader("")
+			c.From = append(c.From, Stdin)
+		}},
+		"no random directory id": {want: "EOF",
+			prepare: func(_ *network, c *Command) { c.Random = strings.NewReader("") }},
+	} {
+		t.Run(reason, func(t *testing.T) {
+			inNetwork(t, func(t *testing.T, n *network) {
+				if test.hasLog {
+					n.store(bootstrapped(t), 1)
+				}
+				c := n.confirmed(fmt.Sprintf("log.dirs=%s/n1,%[1]s/data", n.root), test.setting)
+				if test.prepare != nil {
+					test.prepare(n, c)
+				}
+				before := tree(t, disk.OS, n.root)
+				_, err := c.Run(t.Context())
+				wantRefusal(t, err, test.want)
+				if tree(t, disk.OS, n.root) != before {
+					t.Error("files have changed")
+				}
+			})
+		})
+	}
+}
+
+func archiveOf(t *testing.T, dir string) *bytes.Buffer {
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
+	must(t, w.AddFS(os.DirFS(dir)), w.Close())
+	return &archive
+}
+
+// A signal ends the probes early, so their results prove nothing.
+func TestCancelledCommandFails(t *testing.T) {
+	inNetwork(t, func(t *testing.T, n *network) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := n.confirmed().Run(ctx); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v, want %v", err, context.Canceled)
+		}
+	})
+}
+
+// Replicas could not distinguish the leaders of two recoveries with the same epoch.
+func TestLaterRecoveryHasAnotherEpoch(t *testing.T) {
+	inNetwork(t, func(t *testing.T, n *network) {
+		c := n.confirmed()
+		c.DryRun = true
+		first := mustRun(t, c)
+		time.Sleep(time.Second)
+		if second := mustRun(t, c); second.File == first.File {
+			t.Errorf("both plans write %s, want different epochs", first.File)
+		}
+	})
+}
+
+// The first run takes the newest records from stdin, so the other brokers must restart.
+func TestRepeatedCommandOnlyRepeatsTheSteps(t *testing.T) {
+	inNetwork(t, func(t *testing.T, n *network) {
+		c := n.confirmed()
+		c.Stdin = archiveOf(t, n.store(bootstrapped(t).topic(8), 2))
+		c.From = append(c.From, Stdin)
+		first := mustRun(t, c)
+		requireSteps(t, stepLines(first.Plan), "Restart brokers 4,5")
+
+		c.From = nil
+		again := mustRun(t, c)
+		if !first.Written || again.Written {
+			t.Errorf("written: %t, and then %t, want only the first", first.Written, again.Written)
+		}
+		if got, want := stepLines(again.Plan), stepLines(first.Plan); got != want {
+			t.Errorf("got\n%s\nwant\n%s", got, want)
+		}
+		if !strings.Contains(fmt.Sprint(again.Warnings), "brokers 4,5") {
+			t.Errorf("got the warnings %q, want one of the silent brokers 4,5", again.Warnings)
+		}
+	})
+}
+
 // A directory at the temporary name of the snapshot stops the write, also for root.
 func TestFailedWriteFailsTheCommand(t *testing.T) {
 	for _, formatted := range []bool{true, false} {
@@ -181,8 +321,7 @@ func TestFailedWriteFailsTheCommand(t *testing.T) {
 			}
 			c := n.confirmed()
 			c.DryRun = true
-			planned, err := c.Run(t.Context())
-			must(t, err)
+			planned := mustRun(t, c)
 			must(t, os.MkdirAll(filepath.Join(planned.File+partSuffix, "obstacle"), 0o755))
 			c.DryRun = false
 			if _, err := c.Run(t.Context()); !errors.Is(err, fs.ErrExist) {
@@ -292,6 +431,16 @@ func TestEmptyControllers(t *testing.T) {
 			n.waitEmpty(2, "10.0.0.2:9093")
 			n.open("10.0.0.22:9093")
 		}, false},
+		{"a name with a first address that is open", func(n *network) {
+			n.names = twoAddresses
+			n.open("10.0.0.2:9093")
+			n.waitEmpty(2, "10.0.0.22:9093")
+		}, false},
+		{"a name of two empty nodes", func(n *network) {
+			n.names = twoAddresses
+			n.waitEmpty(3, "10.0.0.2:9093")
+			n.waitEmpty(2, "10.0.0.22:9093")
+		}, false},
 		{"a controller starts while the command listens", func(n *network) {
 			time.AfterFunc(time.Second, func() { n.open("c2:9093") })
 		}, false},
@@ -344,13 +493,13 @@ func TestUnmountedVolumeIsNotFormatted(t *testing.T) {
 	inNetwork(t, func(t *testing.T, n *network) {
 		c := n.command()
 		c.From = []string{n.store(bootstrapped(t), 4), n.store(bootstrapped(t), 5)}
+		point := strings.ReplaceAll(c.Config.MetadataLogDir, " ", `\040`)
 		c.Root = fstest.MapFS{
-			"etc/fstab":           {Data: fmt.Appendf(nil, "/dev/vdb %s xfs defaults 0 2\n", c.Config.MetadataLogDir)},
+			"etc/fstab":           {Data: fmt.Appendf(nil, "/dev/vdb %s xfs defaults 0 2\n", point)},
 			"proc/self/mountinfo": {Data: []byte("20 1 254:1 / / rw - ext4 /dev/vda1 rw\n")},
 		}
-		if _, err := c.Run(t.Context()); !strings.Contains(printed(err), "mount") {
-			t.Error(err)
-		}
+		_, err := c.Run(t.Context())
+		wantRefusal(t, err, "is not mounted")
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,8 +14,6 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/config"
-	"kstorage/internal/kraft/raft"
-	"kstorage/internal/kraft/record"
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )
@@ -96,6 +95,53 @@ func TestFormatOnFullDisk(t *testing.T) {
 	}
 }
 
+// The snapshot of an interrupted recovery has a higher epoch here, so the node would start with it.
+func TestLeftoverMustBeRemoved(t *testing.T) {
+	d := crashdisk.New()
+	bootstrapped(t).store(d, 4)
+	_, interrupted := planEmpty(t, d, 999)
+	must(t, interrupted.write(d))
+	n, p := planEmpty(t, d, 1)
+	for _, call := range []string{"LockDir /n1", "Remove " + interrupted.File} {
+		err := n.Write(crashdisk.WithFaults(d, crashdisk.Faults{call: syscall.EIO}), p)
+		if !errors.Is(err, syscall.EIO) {
+			t.Errorf("%s: got %v, want EIO", call, err)
+		}
+	}
+}
+
+func TestUnreadableLogIsNotEmpty(t *testing.T) {
+	d := crashdisk.WithFaults(crashdisk.New(), crashdisk.Faults{"ReadDir /n1/" + checkpoint.MetadataDir: syscall.EIO})
+	if _, err := readEmptyNode(d, configOf(t), rand.Reader); !errors.Is(err, syscall.EIO) {
+		t.Errorf("got %v, want EIO", err)
+	}
+}
+
+// The metadata assigns replicas to the id of that directory.
+func TestFormattedDataDirectoryKeepsItsID(t *testing.T) {
+	d := crashdisk.New()
+	bootstrapped(t).store(d, 4)
+	must(t, d.MkdirAll("/data", 0o755))
+	put(t, d, "/data/meta.properties",
+		[]byte("version=1\nnode.id=1\ndirectory.id=IPSRFnY5RtqEmJV5clXmdA\ncluster.id="+clusterID))
+	want := tree(t, d, "/data")
+	n, p := planEmpty(t, d, 1)
+	must(t, n.Write(d, p))
+	if got := tree(t, d, "/data"); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestVoterWithoutHostGetsThatOfTheMachine(t *testing.T) {
+	conf := configOf(t, "listeners=CONTROLLER://:9093")
+	n, err := readEmptyNode(crashdisk.New(), conf, rand.Reader)
+	must(t, err)
+	voter, err := n.voter(conf, func() string { return "c1" })
+	if err != nil || voter.Endpoints[0] != endpointOf(1) {
+		t.Errorf("got %+v, %v, want %+v", voter, err, endpointOf(1))
+	}
+}
+
 func TestDataDirectoryOfAnotherNode(t *testing.T) {
 	inNetwork(t, func(t *testing.T, n *network) {
 		data := n.store(bootstrapped(t), 2)
@@ -126,6 +172,8 @@ func TestNodeFormattedMeanwhile(t *testing.T) {
 	if err := n.write(d, p); err != errFormattedMeanwhile || tree(t, d, "/n1") != before {
 		t.Error(err)
 	}
+	must(t, d.Remove("/n1/meta.properties"))
+	wantRefusal(t, n.write(d, p), "has a metadata log, but no meta.properties")
 }
 
 // An empty combined node would lead its partitions without their records.
@@ -141,6 +189,9 @@ func TestEmptyCombinedNodeMustBeLost(t *testing.T) {
 	p := mustPlan(t, d, o, source)
 	if p.image.Leads(4) != 0 || !strings.HasSuffix(p.Steps[0].Command, "--accept-lost-replicas") {
 		t.Errorf("%+v", p)
+	}
+	if !slices.Equal(p.LostDisks, []int32{4}) {
+		t.Errorf("the lost disks are %v, want those of node 4, so that no election prefers it", p.LostDisks)
 	}
 }
 
@@ -167,10 +218,7 @@ func TestOnlyVoterWithoutReplicas(t *testing.T) {
 	d := crashdisk.New()
 	o := optionsOf(4)
 	o.IsBroker = true
-	log := bootstrapped(t)
-	entry, err := record.ControlEntry(raft.Voters{Voters: []raft.Voter{voterWith(4)}}.Record())
-	must(t, err)
-	p := mustPlan(t, d, o, log.add(true, entry).store(d, 4))
+	p := mustPlan(t, d, o, bootstrapped(t).voters(voterWith(4)).store(d, 4))
 	if !p.Recovered || strings.Contains(fmt.Sprint(p.Steps), "--accept-lost-replicas") {
 		t.Errorf("%+v", p)
 	}

@@ -30,6 +30,17 @@ func must(t testing.TB, errs ...error) {
 	}
 }
 
+// wantRefusal demands an error that contains want, or no error if want is "".
+func wantRefusal(t testing.TB, err error, want string) {
+	t.Helper()
+	switch {
+	case want == "" && err != nil:
+		t.Errorf("got %v, want no error", err)
+	case want != "" && (err == nil || !strings.Contains(err.Error(), want)):
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
 // directoryOf is the directory id of a node.
 func directoryOf(node int) uuid.UUID { return uuid.UUID{0: 0x42, 15: byte(node)} }
 
@@ -106,6 +117,13 @@ func bootstrapped(t testing.TB) *history {
 		h.records(b)
 	}
 	return h.topic(7)
+}
+
+// voters changes the voter set.
+func (h *history) voters(voters ...raft.Voter) *history {
+	entry, err := record.ControlEntry(raft.Voters{Voters: voters}.Record())
+	must(h.t, err)
+	return h.add(true, entry)
 }
 
 func (h *history) level() *history {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path"
 	"regexp"
@@ -303,6 +304,56 @@ func TestFailedRecovery(t *testing.T) {
 	}
 }
 
+// failingReads is a disk whose files can be opened, but not read.
+type failingReads struct{ disk.FS }
+
+func (d failingReads) Open(name string) (disk.Reader, error) {
+	r, err := d.FS.Open(name)
+	return failingReader{r}, err
+}
+
+type failingReader struct{ disk.Reader }
+
+func (failingReader) Read([]byte) (int, error) { return 0, syscall.EIO }
+
+// The node deletes its old log at the first start, so a recovery that cannot keep that log must fail.
+func TestOldLogThatCannotBeKept(t *testing.T) {
+	d := crashdisk.New()
+	o := optionsOf(1)
+	lostBoth(&o)
+	p := mustPlan(t, d, o, bootstrapped(t).store(d, 1))
+	failing := func(call string) disk.FS { return crashdisk.WithFaults(d, crashdisk.Faults{call: syscall.EIO}) }
+	for call, fsys := range map[string]disk.FS{
+		"ReadDir": failing("ReadDir " + p.logDir),
+		"Open":    failing("Open " + p.logDir + "/00000000000000000000.log"),
+		"SyncDir": failing("SyncDir /n1"),
+		"Read":    failingReads{d},
+	} {
+		if err := p.write(withoutLinks{fsys}); !errors.Is(err, syscall.EIO) {
+			t.Errorf("%s: got %v, want EIO", call, err)
+		}
+	}
+}
+
+// The disk reports no error here, but the snapshot would lack records.
+func TestImageThatCannotBeWritten(t *testing.T) {
+	d := crashdisk.New()
+	o := optionsOf(1)
+	lostBoth(&o)
+	p := mustPlan(t, d, o, bootstrapped(t).store(d, 1))
+	p.image = readCopy(t, d, newHistory(t, 0).store(d, 2)).Image
+	wantRefusal(t, p.write(d), "without metadata.version")
+}
+
+// A broker's copy may name this node as the only voter, but the node itself still lacks those records.
+func TestOnlyVoterBehindABroker(t *testing.T) {
+	d := crashdisk.New()
+	h := loneVoter(t).broker(4)
+	if p := mustPlan(t, d, optionsOf(1), h.store(d, 1), h.topic(8).store(d, 4)); p.Recovered {
+		t.Error("there is nothing to recover, want a recovery from the broker's copy")
+	}
+}
+
 // TestRefusals: each reason not to recover is named, with the way on.
 func TestRefusals(t *testing.T) {
 	tests := []struct {
@@ -381,6 +432,13 @@ func TestRefusals(t *testing.T) {
 		}, lostBoth, "there is no usable meta.properties"},
 		{"nothing to go on with", func(d disk.FS) []string { return []string{newHistory(t, 0).store(d, 1)} }, nil,
 			"there is no metadata to recover the cluster from"},
+		{"an epoch that would overflow", func(d disk.FS) []string {
+			return []string{bootstrapped(t).lead(math.MaxInt32-storedlog.EpochJump).store(d, 1)}
+		}, lostBoth, "too high for another recovery"},
+		{"the only voter, with a record that this release does not know", func(d disk.FS) []string {
+			unknown := record.Entry{Value: []byte{record.FrameVersion, 99, 0, 0}}
+			return []string{loneVoter(t).add(false, unknown).store(d, 1)}
+		}, nil, "cannot be read to its end"},
 		{"a record that this release does not know", func(d disk.FS) []string {
 			unknown := record.Entry{Value: []byte{record.FrameVersion, 99, 0, 0}}
 			return []string{bootstrapped(t).add(false, unknown).store(d, 1)}
@@ -475,6 +533,17 @@ func TestRepeatedRunGuessesNoStaticVoters(t *testing.T) {
 	if again := mustPlan(t, d, declared, own); !again.Recovered || !slices.Equal(again.Steps, first.Steps) {
 		t.Errorf("got\n%v\nwant\n%v", again.Steps, first.Steps)
 	}
+}
+
+// A summary that cannot be used must not pass for one without voters.
+func TestRepeatedRunWithCorruptSummary(t *testing.T) {
+	inNetwork(t, func(t *testing.T, n *network) {
+		n.store(bootstrapped(t).controller(2).controller(3), 1)
+		c := n.confirmed()
+		first := mustRun(t, c)
+		put(t, disk.OS, path.Join(first.logDir, keptName(first.header.LeaderEpoch), summaryName), []byte("{"))
+		requireSteps(t, stepLines(mustRun(t, c).Plan), "--voters 3 ")
+	})
 }
 
 func TestRepeatedRunTakesOnlyTypedLosses(t *testing.T) {
