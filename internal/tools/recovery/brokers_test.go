@@ -116,6 +116,8 @@ func TestPositions(t *testing.T) {
 		{"an unknown broker that is ahead, once", current(fetchOf(9, 3, 12, 0)), nil, "broker 9 has newer metadata"},
 		{"an unknown broker that is behind", current(steadily(9, 3, 9)...), nil, passes},
 		{"the furthest of two is named", append(steadily(5, 3, 12), steadily(9, 3, 13)...), nil, "broker 9 has newer"},
+		{"a further twin that was heard once, and another broker between both",
+			slices.Concat(steadily(5, 3, 9), steadily(9, 3, 10), changed(current()[:1], twin)), nil, silent},
 		{"a node of another cluster", current(changed(steadily(9, 7, 70), foreign)...), nil, passes},
 		{"a candidate", current(callOf(kmsg.Vote, 2)), []int32{2}, "controller 2 is still running"},
 		{"an unknown leader", current(callOf(kmsg.BeginQuorumEpoch, 7)), nil, "controller 7 is still running"},
@@ -175,6 +177,49 @@ func TestCorruptCopyOfBrokerThatIsAhead(t *testing.T) {
 	})
 }
 
+// A backup has no checksums of its records, so it cannot show that the broker has the history of the controller.
+func TestBackupSettlesNoPosition(t *testing.T) {
+	d := crashdisk.New()
+	o := optionsOf(1)
+	o.Heard = callsOf(5)
+	_, err := plan(t, d, o, loneVoter(t).lead(2).broker(5).store(d, 1), backup(t, d, 5))
+	wantRefusal(t, err, "broker 5 may have another history")
+}
+
+// These brokers have no records that a recovery could lose, so the operator need not declare them lost.
+func TestFencedBrokerNeedsNoCurrentLog(t *testing.T) {
+	d := crashdisk.New()
+	h := bootstrapped(t)
+	oldCopy := h.store(d, 4)
+	h.time = freshMillis + 1
+	h.records(&record.RegisterBroker{BrokerID: 4, Fenced: true}, &record.RegisterBroker{BrokerID: 5, Fenced: true})
+	o := optionsOf(1)
+	o.Heard = hearingOf(steadily(5, 0, 0))
+	_, err := plan(t, d, o, h.store(d, 1), oldCopy)
+	wantRefusal(t, err, "")
+}
+
+// A call that finds no room may be from a broker that is ahead.
+func TestTooManyCallersProveNothing(t *testing.T) {
+	h := Hearing{Foreign: make([]Caller, maxCallers)}
+	h.add(fetchOf(5, 3, 12, 0).Call, clusterID, time.Time{})
+	wantRefusal(t, h.Err, "too many")
+}
+
+// An operator would declare a broker with an empty disk lost.
+func TestOnlyItsOwnCallsShowAnEmptyDisk(t *testing.T) {
+	d := crashdisk.New()
+	s := Compare([]*storedlog.Copy{readCopy(t, d, bootstrapped(t).store(d, 1))}, nil)
+	o := optionsOf(1)
+	o.Attempts = Attempts{"c2:9093": emptyVoter(2), "c3:9093": emptyVoter(2)}
+	o.Heard = hearingOf(slices.Concat(steadily(4, 0, 0), steadily(5, 1, 8), steadily(6, 0, 0)[:1]))
+	for id, want := range map[int32]bool{2: true, 3: false, 4: true, 5: false, 6: false} {
+		if got := s.hasEmptyDisk(id, o); got != want {
+			t.Errorf("node %d: got %t, want %t", id, got, want)
+		}
+	}
+}
+
 func TestPositionBeforeTheLogStart(t *testing.T) {
 	c := &storedlog.Copy{Epoch: 5, EndOffset: 100}
 	c.Recovered.EpochStarts = []raft.EpochStart{{Epoch: 4, Start: 50}, {Epoch: 5, Start: 60}}
@@ -202,7 +247,7 @@ func TestEpochExceedsThoseOfTheBrokers(t *testing.T) {
 	d := crashdisk.New()
 	o := optionsOf(1)
 	inLaterEpoch := changed(steadily(5, 3, 11), func(c *listener.Call) { c.Epoch = known })
-	o.Heard = hearingOf(append(steadily(4, 3, 11), inLaterEpoch...))
+	o.Heard = hearingOf(slices.Concat(inLaterEpoch, steadily(5, 3, 11), steadily(4, 3, 11))) // lower epochs follow
 	if p := mustPlan(t, d, o, twoEpochs(t).store(d, 1)); p.header.LeaderEpoch < known+storedlog.EpochJump {
 		t.Errorf("epoch %d", p.header.LeaderEpoch)
 	}

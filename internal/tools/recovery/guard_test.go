@@ -10,12 +10,14 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/raftlog"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/testing/crashdisk"
+	"kstorage/internal/tools/rendezvous"
 )
 
 // configured is controller.quorum.voters.
@@ -60,6 +62,12 @@ func withVoters(t testing.TB, fsys disk.FS, dir string, voters ...raft.NodeID) s
 	return dir
 }
 
+// emptyVoter is an attempt that has reached a node which waits under --auto.
+func emptyVoter(node int) Attempt {
+	voter := rendezvous.Voter{NodeID: int32(node), Address: endpointOf(node).Address()}
+	return Attempt{Outcome: Accepted, Empty: evidence.Of(voter)}
+}
+
 // TestLiveControllers: each source of addresses finds a running controller, and a lack of them lets nothing pass.
 func TestLiveControllers(t *testing.T) {
 	own := func(h *history) func(disk.FS) []string {
@@ -99,6 +107,10 @@ func TestLiveControllers(t *testing.T) {
 			passes},
 		{"the broker of a combined node", own(static(t, 1, 2).broker(2)),
 			Options{Lost: []int32{2}}, "b2:9093", "controller 2 is still"},
+		{"a combined node whose broker has not started", own(static(t, 1, 2).controller(2).broker(2)),
+			Options{Lost: []int32{2}}, "c2:9093", "controller 2 is still"},
+		{"node 0, which an unknown empty voter must not stand for", own(static(t, 0, 1).controller(0)), Options{},
+			"c0:9093", "controller 0 is still"},
 		{"voters of an election, without addresses", own(static(t, 1, 2, 3)), Options{}, "", "voters 2,3 were not checked"},
 		{"voters of quorum-state, without addresses", behindBroker(static(t)), Options{}, "", "voters 2,3 were not checked"},
 		{"a silent bootstrap server stands for no voter", own(static(t, 1, 2, 3)),
@@ -126,6 +138,54 @@ func TestLiveControllers(t *testing.T) {
 		if (err == nil) != (test.want == passes) || wrongRefusal {
 			t.Errorf("%s: %v, want %q", test.reason, err, test.want)
 		}
+	}
+}
+
+// One closed port does not show that a controller is stopped, because that address may be outdated.
+func TestControllerWithTwoAddresses(t *testing.T) {
+	moved := voterWith(2)
+	moved.Endpoints = append(moved.Endpoints, endpointOf(22))
+	for reason, test := range map[string]struct {
+		attempts Attempts
+		want     string
+	}{
+		"the second responds":                {ended(Accepted, "c22:9093"), "controller 2 is still responding"},
+		"the first cannot be checked":        {ended(Failed, "c2:9093"), "voter 2 was not checked"},
+		"it waits empty at the second":       {Attempts{"c22:9093": emptyVoter(2)}, ""},
+		"an empty node has taken the second": {Attempts{"c22:9093": emptyVoter(22)}, ""},
+	} {
+		t.Run(reason, func(t *testing.T) {
+			d := crashdisk.New()
+			o := optionsOf(1)
+			lostBoth(&o)
+			o.Attempts = test.attempts
+			_, err := plan(t, d, o, bootstrapped(t).voters(voterWith(1), moved).store(d, 1))
+			wantRefusal(t, err, test.want)
+		})
+	}
+}
+
+// A witness excuses a silent host or an unknown name, but no failure of this machine.
+func TestWitnesses(t *testing.T) {
+	d := crashdisk.New()
+	h := bootstrapped(t).broker(1).broker(6).broker(7)
+	s := Compare([]*storedlog.Copy{readCopy(t, d, h.store(d, 1)), readCopy(t, d, h.store(d, 6))}, nil)
+	for reason, test := range map[string]struct {
+		voter2        Outcome
+		witness, want string
+	}{
+		"another broker":                {Silent, "b6:9093", ""},
+		"no route to the voter":         {Failed, "b6:9093", "voter 2 was not checked"},
+		"a proxy in front of this node": {Silent, "b1:9093", "voter 2 was not checked"},
+		"the address of a lost broker":  {Silent, "b7:9093", "voter 2 was not checked"},
+	} {
+		t.Run(reason, func(t *testing.T) {
+			o := optionsOf(1)
+			o.Lost = []int32{3, 4, 5, 7}
+			o.Attempts = Attempts{"c2:9093": {Outcome: test.voter2}, test.witness: {Outcome: Accepted, Remote: true}}
+			_, err := s.Plan(o)
+			wantRefusal(t, err, test.want)
+		})
 	}
 }
 

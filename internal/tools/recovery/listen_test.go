@@ -127,6 +127,68 @@ func TestLeaderBetweenDistantCalls(t *testing.T) {
 	})
 }
 
+// The log may be older than the registrations of all brokers.
+func TestListensAlthoughTheLogHasNoBroker(t *testing.T) {
+	inNetwork(t, func(t *testing.T, n *network) {
+		n.store(loneVoter(t), 1)
+		n.call(4, 8, 0)
+		_, err := n.command().Run(t.Context())
+		wantRefusal(t, err, "broker 4 has newer metadata")
+	})
+}
+
+// If the command gave up early, it would advise to declare a running broker lost.
+func TestWaitsForADelayedBroker(t *testing.T) {
+	for reason, command := range map[string]func(*network) *Command{
+		"it may have cached an old address": func(n *network) *Command { return n.command() },
+		"silent controllers hold it up": func(n *network) *Command {
+			c := n.commandBesideSilentMachines()
+			c.Config = n.command("advertised.listeners=CONTROLLER://10.0.0.1:9093").Config
+			return c
+		},
+	} {
+		inNetwork(t, func(t *testing.T, n *network) {
+			n.store(bootstrapped(t), 1)
+			n.call(4, 8, 2*shortListenTime)
+			c := command(n)
+			c.Lost = []int32{5}
+			if _, err := c.Run(t.Context()); err != nil {
+				t.Errorf("%s: got %v, want a plan", reason, err)
+			}
+		})
+	}
+}
+
+// A silent broker with an open port may have a leader, so the refusal must not offer to declare it lost.
+func TestSilentBrokerIsProbedAfterTheTimeout(t *testing.T) {
+	inNetwork(t, func(t *testing.T, n *network) {
+		n.store(bootstrapped(t).broker(4), 1)
+		n.open("b4:9093")
+		c := n.command()
+		c.Lost = []int32{5}
+		c.Timeout = minListenTime
+		_, err := c.Run(t.Context())
+		wantRefusal(t, err, "it is running")
+	})
+}
+
+// Both brokers are steady by then, but the command may have missed the call of a leader.
+func TestListenerThatFailsLater(t *testing.T) {
+	inNetwork(t, func(t *testing.T, n *network) {
+		n.store(bootstrapped(t), 1)
+		n.call(4, 8, 0)
+		n.call(5, 8, 0)
+		c := n.command()
+		c.Listen = func(address string) (net.Listener, error) {
+			l, err := n.listen(address)
+			time.AfterFunc(minListenTime-time.Millisecond, func() { l.Close() })
+			return l, err
+		}
+		_, err := c.Run(t.Context())
+		wantRefusal(t, err, "cannot receive their Fetch requests")
+	})
+}
+
 func TestConfirmationKeepsTheTimeout(t *testing.T) {
 	inNetwork(t, func(t *testing.T, n *network) {
 		n.store(bootstrapped(t), 1)

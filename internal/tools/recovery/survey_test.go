@@ -114,6 +114,68 @@ func TestFindings(t *testing.T) {
 	}
 }
 
+// The advice to format again gives up a cluster, so it needs an intact and empty copy of each voter.
+func TestFindingsInReports(t *testing.T) {
+	type copies = []*storedlog.Copy
+	voters := []storedlog.Voter{{NodeID: 1, DirectoryID: "A"}, {NodeID: 2, DirectoryID: "A"}}
+	const recovered = 2 * storedlog.EpochJump
+	for reason, test := range map[string]struct {
+		copies  copies
+		want    string // in the only problem
+		fix     string // in its fix
+		formats bool   // the fix says to format again
+	}{
+		"no records": {copies: copies{{NodeID: 1, Voters: voters}}, want: "has no metadata"},
+		"no records beside a corrupt log": {copies: copies{{NodeID: 1}, {NodeID: 2, Corrupt: true}},
+			want: "has no metadata"},
+		"two clusters, of which one has records": {want: "different clusters",
+			copies: copies{{NodeID: 1, ClusterID: "a", EndOffset: 9}, {NodeID: 2, ClusterID: "b"}}},
+		"two new clusters with unknown voters": {want: "different clusters",
+			copies:  copies{{NodeID: 1, ClusterID: "a"}, {NodeID: 2, ClusterID: "b"}},
+			formats: true, fix: "only if no node has a record"},
+		"different initial voters": {want: "different --initial-controllers", formats: true,
+			copies: copies{{NodeID: 1, Voters: voters}, {NodeID: 2, Voters: voters[1:]}}},
+		"the same, and no copy of a voter": {want: "different --initial-controllers",
+			copies: copies{{NodeID: 1, Voters: voters}, {NodeID: 3, Voters: voters[1:]}}},
+		"two disks of one node": {want: "two nodes have the id 1",
+			copies: copies{{NodeID: 1, EndOffset: 9}, {NodeID: 1}}},
+		"a voter's disk, copied for another node": {want: "two directories have the id A", copies: copies{
+			{NodeID: 1, DirectoryID: "A", Voters: voters, EndOffset: 9}, {NodeID: 3, DirectoryID: "A", Voters: voters},
+		}},
+		"the same, and the copy is ahead": {want: "two directories have the id A", copies: copies{
+			{NodeID: 1, DirectoryID: "A", Voters: voters}, {NodeID: 3, DirectoryID: "A", Voters: voters, EndOffset: 9},
+		}},
+		"voters share an id that the voter set lacks": {want: "two directories have the id B", copies: copies{
+			{NodeID: 1, DirectoryID: "B", Voters: voters, EndOffset: 9}, {NodeID: 2, DirectoryID: "B", Voters: voters},
+		}},
+		"lost records, after a later snapshot": {want: "node 4 has 2 records that are missing", copies: copies{
+			{NodeID: 1, Epoch: recovered, EndOffset: 99, Snapshot: 50, Marks: []storedlog.Mark{{Offset: 9}}},
+			{NodeID: 4, Epoch: 1, EndOffset: 10},
+		}},
+	} {
+		got := Compare(test.copies, nil).Problems
+		if len(got) != 1 || !strings.Contains(got[0].What, test.want) {
+			t.Errorf("%s: got %v, want only %q", reason, got, test.want)
+			continue
+		}
+		if fix := got[0].Fix; strings.Contains(fix, moveAside) != test.formats || !strings.Contains(fix, test.fix) {
+			t.Errorf("%s: got the fix %q, want %q in it, and a new format: %t", reason, fix, test.fix, test.formats)
+		}
+	}
+}
+
+func TestVoterIsSeenOnlyOnItsIntactDisk(t *testing.T) {
+	for c, want := range map[*storedlog.Copy]bool{
+		{NodeID: 1, DirectoryID: "A", EndOffset: 9}:                true,
+		{NodeID: 1, DirectoryID: "B", EndOffset: 9}:                false,
+		{NodeID: 1, DirectoryID: "A", EndOffset: 9, Corrupt: true}: false,
+	} {
+		if got := Compare([]*storedlog.Copy{c}, nil).Seen(storedlog.Voter{NodeID: 1, DirectoryID: "A"}); got != want {
+			t.Errorf("%+v: got %t, want %t", c, got, want)
+		}
+	}
+}
+
 // TestFurthest: the highest epoch counts first. A longer log of an older epoch is a branch that was given up.
 func TestFurthest(t *testing.T) {
 	d := crashdisk.New()
@@ -233,6 +295,48 @@ func TestLeaderOfSecuredVoters(t *testing.T) {
 		})
 		if s.LeaderUnknown != test.unknown || len(s.Problems) != test.problems {
 			t.Errorf("%+v: unknown: %t, problems %v", test, s.LeaderUnknown, s.Problems)
+		}
+	}
+}
+
+// Node 3 claims to lead, node 2 is down, and node 1 follows. A false outage would send the operator to recover.
+func TestLeaderMustBeOfThisQuorum(t *testing.T) {
+	d := crashdisk.New()
+	copies := []*storedlog.Copy{readCopy(t, d, bootstrapped(t).store(d, 1))}
+	for reason, test := range map[string]struct {
+		disk  int
+		epoch int32
+		want  string // in the first problem
+	}{
+		"on its disk":                     {3, 1, "voter 2 does not respond"},
+		"on a new disk":                   {33, 1, "no majority"},
+		"on a new disk, in a later epoch": {33, 2, "voter 2 does not respond"},
+	} {
+		s := Compare(copies, func(voter remote.Member) (*health.Quorum, error) {
+			if voter.ClusterID != clusterID {
+				t.Errorf("the voter must show the cluster id %q, want %q", voter.ClusterID, clusterID)
+			}
+			switch voter.ID {
+			case 1:
+				return nil, nil
+			case 2:
+				return nil, errors.New("connection refused")
+			}
+			leader := health.Replica{NodeID: 3, DirectoryID: directoryOf(test.disk)}
+			return &health.Quorum{LeaderID: 3, LeaderEpoch: test.epoch, Voters: []health.Replica{leader}}, nil
+		})
+		if len(s.Problems) == 0 || !strings.Contains(s.Problems[0].What, test.want) {
+			t.Errorf("%s: got %v, want %q first", reason, s.Problems, test.want)
+		}
+	}
+}
+
+func TestVotersThatCannotBeAskedAreNoOutage(t *testing.T) {
+	unused := func(remote.Member) (*health.Quorum, error) { return nil, nil }
+	for _, voters := range [][]storedlog.Voter{nil, {{NodeID: 1}}} {
+		s := Compare([]*storedlog.Copy{{NodeID: 1, EndOffset: 9, Voters: voters}}, unused)
+		if len(s.Problems) > 0 || !s.LeaderUnknown {
+			t.Errorf("voters %v: got %v, want no problem, and an unknown leader", voters, s.Problems)
 		}
 	}
 }
