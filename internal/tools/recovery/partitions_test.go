@@ -98,6 +98,30 @@ func TestSurvivorDoesNotLeadWhatItLacks(t *testing.T) {
 	}
 }
 
+// Node 4 is the last in-sync replica, and broker 5 is eligible. After a crash, node 4 may have the shorter log.
+func TestCrashedCombinedNodeNeedsAnElection(t *testing.T) {
+	for file, want := range map[string][]string{
+		`{"brokerEpoch":0}`: nil,
+		`{"brokerEpoch":7}`: {"t7-0"},
+		"":                  {"t7-0"},
+	} {
+		inNetwork(t, func(t *testing.T, n *network) {
+			h := bootstrapped(t).broker(4).records(
+				&record.FeatureLevel{Name: "eligible.leader.replicas.version", FeatureLevel: 1},
+				&record.Config{ResourceType: 2, ResourceName: "t7", Name: "min.insync.replicas", Value: new("2")})
+			dir := n.store(h, 4)
+			must(t, os.Mkdir(filepath.Join(dir, "t7-0"), 0o755))
+			must(t, os.WriteFile(filepath.Join(dir, ".kafka_cleanshutdown"), []byte(file), 0o644))
+			c := n.command(append(n.settings(4),
+				"process.roles=broker,controller", "listeners=CONTROLLER://c4:9093,PLAINTEXT://c4:9092")...)
+			c.Lost = []int32{5}
+			if got := mustRun(t, c).Offline; !slices.Equal(got, want) {
+				t.Errorf("with the clean-shutdown file %q: %v are offline, want %v", file, got, want)
+			}
+		})
+	}
+}
+
 func TestReadCleanShutdown(t *testing.T) {
 	const clean = `{"version":0,"brokerEpoch":12}`
 	for _, c := range []struct {
@@ -108,6 +132,7 @@ func TestReadCleanShutdown(t *testing.T) {
 		{"all agree", []string{clean, clean}, true},
 		{"one has no file", []string{clean, ""}, false},
 		{"one has another epoch", []string{clean, `{"version":0,"brokerEpoch":11}`}, false},
+		{"the epoch is no number", []string{`{"brokerEpoch":"12"}`}, false},
 		{"the file has no epoch", []string{"{}"}, false},
 	} {
 		conf := &config.Config{}

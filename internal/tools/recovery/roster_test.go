@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"kstorage/checkpoint"
 	"kstorage/features"
@@ -223,6 +224,8 @@ func TestRestartedBrokersStopBeforeTheController(t *testing.T) {
 		elect       = `Before you start another broker`
 		others      = `Start the other brokers`
 	)
+	earlyCalls := afterRestartOf(5)
+	earlyCalls.add(fetchOf(5, 1, 8, 0).Call, clusterID, time.Unix(9, 0))
 	only4 := Hearing{Fetchers: afterRestartOf(4).Fetchers[:1]}
 	for _, c := range []struct {
 		name      string
@@ -238,6 +241,8 @@ func TestRestartedBrokersStopBeforeTheController(t *testing.T) {
 			want: []string{"^Stop each of the brokers 4,5 that has restarted", startsNext, leads, elect, others}},
 		{name: "one has", heard: afterRestartOf(5), restarted: []int32{5},
 			want: []string{"^Stop broker 5 if it has restarted", startsNext, leads, waitsForOne, elect, others}},
+		{name: "its last call does not show the restart", heard: earlyCalls, restarted: []int32{5},
+			want: []string{"^Stop broker 5 if it has restarted"}},
 		{name: "one is silent", heard: callsOf(4), copied: []int{5}, silent: []int32{5},
 			want: []string{"^Stop broker 5 if it has restarted", startsNext, leads, waitsForOne, elect, others}},
 		{name: "the last replica has restarted", heard: only4, lostDisks: []int32{5},
