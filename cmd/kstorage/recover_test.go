@@ -1,9 +1,12 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"testing"
 
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/recovery"
 )
@@ -25,6 +28,48 @@ func TestPlanNamesRestartedBrokersAndStrays(t *testing.T) {
 	for _, want := range []string{"Brokers 4,5 have restarted", "If broker 6 has restarted", "orders-0", "a newer copy"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("want %q in\n%s", want, text)
+		}
+	}
+}
+
+// The runs need no network: the only broker has a report, and the address of the other voter has no port.
+func TestRecoverTakesItsOptions(t *testing.T) {
+	const id = "K1hPz5rNQ3ODiMrn4pLjMA"
+	t.Chdir(t.TempDir())
+	broker, err := (&record.RegisterBroker{BrokerID: 4, Fenced: true}).AppendValue(nil)
+	must(t, err)
+	state := uncheckedSnapshot(t, 1, snapshot.FeatureLevel("metadata.version", 33), broker)
+	must(t, os.MkdirAll("d/__cluster_metadata-0", 0o755))
+	for name, content := range map[string]string{
+		"F": "process.roles=controller\nnode.id=1\nlisteners=C://localhost:9093\ncontroller.listener.names=C\n" +
+			"controller.quorum.voters=1@localhost:9093\nlog.dirs=d\n",
+		"report": `{"copies": [{"nodeId": 4, "voters": [{"nodeId": 2, "addresses": ["no-port"]}]}]}`,
+
+		"d/meta.properties": "version=1\nnode.id=1\ndirectory.id=IPSRFnY5RtqEmJV5clXmdA\ncluster.id=" + id,
+		"d/__cluster_metadata-0/00000000000000000009-0000000001.checkpoint": string(state),
+	} {
+		must(t, os.WriteFile(name, []byte(content), 0o644))
+	}
+	const declared = "--lost 5 --lost-disks 6 --stopped 2 --timeout 9s"
+	const confirmed = "--stopped 2 --cluster-id " + id
+	for _, step := range []struct {
+		options string
+		exit    int
+		want    string
+	}{
+		{"--cluster-id " + id, 1, "voter 2 was not checked"},
+		{"--stopped two", 1, `"two" is not a node id`},
+		{confirmed + " --lost four", 1, `"four" is not a node id`},
+		{confirmed + " --lost-disks 4,-5", 1, `"-5" is not a node id`},
+		{confirmed + " --timeout soon", 1, "soon"},
+		{declared, 0, "recover --config F --from report " + declared + " --cluster-id " + id},
+		{confirmed + " --json --dry-run", 0, `"recovered": false`},
+		{confirmed + " --json", 0, `"recovered": true`},
+		{"--json", 0, `"recovered": true`},
+	} {
+		out, exit := runInProcess(strings.Fields("recover -c F --from report "+step.options), nil)
+		if exit != step.exit || !strings.Contains(out, step.want) {
+			t.Fatalf("%s: want exit code %d and %q, got %d:\n%s", step.options, step.exit, step.want, exit, out)
 		}
 	}
 }
