@@ -33,7 +33,7 @@ func controllerOf(t *testing.T, clusterID string) (address string) {
 func TestOnlyAControllerWithTheIDConfirmsIt(t *testing.T) {
 	for name, test := range map[string]struct{ has, want string }{
 		"the same id": {testCluster, testCluster},
-		"another id":  {"JcCiMHLbTZeovvRhVzqBxw", ""},
+		"another id":  {otherCluster, ""},
 		"no id yet":   {"", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

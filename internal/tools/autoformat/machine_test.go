@@ -12,23 +12,38 @@ import (
 	"syscall"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
 	"kstorage/format"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
+	"kstorage/internal/testing/crashdisk"
+	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/tools/health"
 )
 
-const testCluster = "MkU3OEVBNTcwNTJENDM2Qg"
+const (
+	testCluster  = "MkU3OEVBNTcwNTJENDM2Qg"
+	otherCluster = "JcCiMHLbTZeovvRhVzqBxw"
+)
 
-// machine is a host without a network. Its settings write its directory as $.
+const staticVoters = "controller.quorum.voters=1@n1:9093,2@n2:9093,3@n3:9093"
+
+// machine is a host that reaches only the fakes of its test. Its settings write its directory as $.
 type machine struct {
 	t        *testing.T
 	dir      string
 	settings []string // a later one wins
 	root     fs.FS
 	server   *features.Release // --kafka-version, without which a bootstrap warns
+
+	network nodetest.Network
+	peers   map[string]*nodetest.Fake // by address
 }
 
 // newMachine returns node 1, with the log directory d1.
@@ -71,6 +86,28 @@ func (m *machine) has(name string) bool {
 	return err == nil
 }
 
+// fail makes a method of the disk fail for one path until the end of the test, also for root.
+func (m *machine) fail(method, name string, err error) {
+	healthy := disk.OS
+	m.t.Cleanup(func() { disk.OS = healthy })
+	disk.OS = crashdisk.WithFaults(healthy, crashdisk.Faults{method + " " + m.path(name): err})
+}
+
+// startPeer starts a fake at an address.
+func (m *machine) startPeer(address string, respond func(kmsg.Request) kmsg.Response) {
+	if m.peers == nil {
+		m.peers = map[string]*nodetest.Fake{}
+	}
+	m.peers[address] = m.network.StartFake(m.t, &nodetest.Fake{Respond: respond})
+}
+
+func (m *machine) dial(ctx context.Context, address string) (net.Conn, error) {
+	if peer := m.peers[address]; peer != nil {
+		return m.network.Dial(ctx, peer.Address())
+	}
+	return nil, syscall.ECONNREFUSED
+}
+
 func (m *machine) options() Options {
 	text := strings.ReplaceAll(strings.Join(m.settings, "\n"), "$/", m.dir+"/")
 	in := config.Input{File: "F", Content: []byte(text)}
@@ -86,10 +123,19 @@ func (m *machine) options() Options {
 		Format:  o,
 		Timeout: time.Minute,
 		Waits:   func(*problem.Problem) {},
-		Dial:    func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED },
+		Dial:    m.dial,
 		Listen:  func(string) (net.Listener, error) { return nil, syscall.EADDRNOTAVAIL },
 		Root:    m.root,
 	}
+}
+
+// online returns options with which the node can listen. Their timeout allows only one whole watch of the quorum,
+// because each attempt to join costs CPU time.
+func (m *machine) online() Options {
+	o := m.options()
+	o.Listen = newPipeListener().listen
+	o.Timeout = health.WatchTime + time.Second
+	return o
 }
 
 // format formats the node without --auto.
@@ -121,6 +167,11 @@ func textOf(r Result, err error) string {
 func (m *machine) expect(o Options, want string) {
 	m.t.Helper()
 	matches(m.t, textOf(Run(m.t.Context(), o)), want)
+}
+
+// runOnFakeTime runs a subtest with testing/synctest.
+func runOnFakeTime(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
 func matches(t *testing.T, got, want string) {

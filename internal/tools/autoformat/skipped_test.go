@@ -23,6 +23,7 @@ var (
 	newerFeature = record.Entry{Value: snapshot.FeatureLevel("future.version", 1)}
 	newerType    = record.Entry{Value: []byte{1, 120, 0, 0}}
 	newerControl = record.Entry{Key: []byte{0, 0, 0, 99}, Value: []byte{0, 0, 0}}
+	newerVoters  = record.Entry{Key: []byte{0, 0, 0, 6}, Value: []byte{0, 99, 0}}
 	newerChange  = withPlainField(record.NewPartitionChange(2))
 	newerBroker  = withPlainField(&record.RegisterBroker{Version: 4, BrokerID: 7})
 	newerACL     = withPlainField(&record.RemoveAccessControlEntry{})

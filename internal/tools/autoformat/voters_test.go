@@ -15,16 +15,20 @@ import (
 	"kstorage/internal/tools/health"
 )
 
-// saveVoters replaces the log by that of a dynamic quorum.
-func (b *usedBroker) saveVoters(ids []raft.NodeID) {
-	header := snapshot.Header{LeaderEpoch: 1, KRaftVersion: 1}
+func dynamicVoters(ids ...raft.NodeID) (voters []raft.Voter) {
 	for _, id := range ids {
-		header.Voters = append(header.Voters, raft.Voter{
+		voters = append(voters, raft.Voter{
 			Key:             raft.ReplicaKey{NodeID: id, DirectoryID: uuid.UUID{0x42, byte(id)}},
 			Endpoints:       []raft.Endpoint{{Listener: "C", Host: fmt.Sprint("n", id), Port: 9093}},
 			MaxKRaftVersion: 1,
 		})
 	}
+	return voters
+}
+
+// saveVoters replaces the log by that of a dynamic quorum.
+func (b *usedBroker) saveVoters(ids []raft.NodeID) {
+	header := snapshot.Header{LeaderEpoch: 1, KRaftVersion: 1, Voters: dynamicVoters(ids...)}
 	var file bytes.Buffer
 	must(b.t, snapshot.Write(&file, header, b.image.WriteSnapshot))
 	b.remove(logName)

@@ -1,0 +1,43 @@
+package autoformat
+
+import (
+	"testing"
+
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+)
+
+// The node has the leader's entry n2:9093 in controller.quorum.voters, and the leader advertises new:9093.
+func TestLeaderMustRespondWhereTheServerWillLook(t *testing.T) {
+	const (
+		entry      = "n2:9093"
+		advertised = "new:9093"
+		waits      = "error.*waits for a response of the leader: "
+	)
+	dynamic := dynamicVoters(1, 2, 3)
+	for _, c := range []struct {
+		name   string
+		voters []raft.Voter
+		last   record.Entry
+		silent string
+		want   string
+	}{
+		{"static, at its entry", nil, noOp, advertised, "joined"},
+		{"static, at its advertised address", nil, noOp, entry, waits + entry + ".*correct that entry"},
+		{"dynamic, at its entry", dynamic, noOp, advertised, waits + advertised},
+		{"dynamic, at its advertised address", dynamic, noOp, entry, "joined"},
+		{"voters of a newer Kafka, at its entry", nil, newerVoters, advertised, waits + advertised},
+	} {
+		runOnFakeTime(t, c.name, func(t *testing.T) {
+			m := newMachine(t, "controller", staticVoters)
+			l := m.startLeader()
+			l.voters = c.voters
+			l.last = c.last
+			l.Endpoint.Host = "new"
+			m.startPeer("n3:9093", l.respond)
+			m.startPeer(advertised, l.respond)
+			delete(m.peers, c.silent)
+			m.expect(m.online(), c.want)
+		})
+	}
+}
