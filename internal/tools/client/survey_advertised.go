@@ -76,7 +76,7 @@ func (c *Cluster) askAdvertised(
 
 // askLeadersEntry is for the client of a broker. Its credentials are not meant for the controllers, so it asks without
 // TLS and SASL. A failure does not fail the attempt, because a secured listener or a firewall would fail each one. An
-// upgrade looks twice, for its view and before it sends the level, so one lost request hides no address.
+// upgrade looks for its view, and again before it sends the level. Either look can hold the step back.
 func (c *Cluster) askLeadersEntry(ctx context.Context, q *health.Quorum) evidence.Value[health.Advertised] {
 	unknown := evidence.Missing[health.Advertised]("a broker does not report the addresses of the controllers")
 	_, entries := q.Entries()

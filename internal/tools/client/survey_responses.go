@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,7 +28,7 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 	for i, r := range reports {
 		n := s.view.Node(ids[i])
 		n.PortClosed = r.portClosed
-		if r.refusesLogin {
+		if r.refusesLogin && !r.asBroker {
 			refusingLogin = append(refusingLogin, n.ID)
 		}
 		isReached := r.asBroker || r.portClosed || r.refusesLogin
@@ -52,6 +53,15 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 	if unconfirmed {
 		s.warnOfUnreachedBrokers(refusingLogin)
 	}
+	if s.reachedBrokers && len(refusingLogin) > 0 {
+		s.unseen("%s, which counts as no response", s.describeRefusal(refusingLogin))
+	}
+}
+
+// describeRefusal names the brokers that refuse the login, and its mechanism.
+func (s *surveyor) describeRefusal(brokers []int32) string {
+	return fmt.Sprintf("%s %s the SASL/%s login of this command", problem.Named("broker", brokers),
+		problem.ForCount(brokers, "refuses", "refuse"), s.cluster.options.Settings.Security.Mechanism().Name())
 }
 
 func (s *surveyor) warnOfUnreachedBrokers(refusingLogin []int32) {
@@ -64,9 +74,7 @@ func (s *surveyor) warnOfUnreachedBrokers(refusingLogin []int32) {
 		s.unseen("no listener of the brokers has the security protocol of this command, so a broker %s: %s",
 			countsAsUp, askBroker)
 	case len(refusingLogin) > 0:
-		refuse := problem.Named("broker", refusingLogin) + problem.ForCount(refusingLogin, " refuses", " refuse")
-		mechanism := s.cluster.options.Settings.Security.Mechanism().Name()
-		s.unseen("%s the SASL/%s login of this command, so a broker %s: %s", refuse, mechanism, countsAsUp, askBroker)
+		s.unseen("%s, so a broker %s: %s", s.describeRefusal(refusingLogin), countsAsUp, askBroker)
 	default:
 		s.unseen("no broker responds to this client at its advertised address, so one %s: "+
 			"use --bootstrap-server on a machine that reaches all brokers", countsAsUp)

@@ -40,7 +40,7 @@ func TestBrokersRefuseTheLogin(t *testing.T) {
 		"a controller's address":  {hosts: "c3", waits: true, warning: "brokers 4,5 refuse"},
 		"a listener without SASL": {hosts: "b6", waits: true, warning: "brokers 4,5 refuse",
 			response: &kmsg.SASLHandshakeResponse{ErrorCode: kerr.IllegalSaslState.Code}},
-		"one broker accepts it": {hosts: "b6", waits: true, no: "broker 4 does not respond"},
+		"one broker accepts it": {hosts: "b6", waits: true, no: "broker 4 does not respond", warning: "brokers 4,5 refuse"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(t)
