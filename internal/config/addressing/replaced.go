@@ -46,7 +46,8 @@ func OnSeveralMachines(voters map[int32]string) bool {
 // WouldStoreWildcard reports whether the controller advertises [::] to a dynamic quorum on several machines. Such a
 // quorum elects its first leader at the listed addresses, but then stores one that leads each machine to itself.
 func (f File) WouldStoreWildcard() bool {
-	return len(f.Entries) == 0 && IsWildcard(f.Advertised) && spansMachines(f.List)
+	named := slices.DeleteFunc(slices.Clone(f.List), IsWildcard)
+	return len(f.Entries) == 0 && IsWildcard(f.Advertised) && spansMachines(named)
 }
 
 func namesNoMachine(address string) bool {

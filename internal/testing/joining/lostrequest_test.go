@@ -37,6 +37,8 @@ func TestOneFaultDoesNotDecideAJoin(t *testing.T) {
 		"a follower at the leader's address":  setUps()[onFollowersMachine],
 
 		"a new controller": {voters: dynamic, broker: voter.With("node.id=4")},
+		"a new controller on [::]": {voters: dynamic,
+			broker: voter.With("node.id=4", "listeners=CONTROLLER://[::]:9093", threeServers+",localhost:9093")},
 		"a twin of a voter": {voters: dynamic, broker: voter.With("node.id=2"),
 			message: "the other node 2 to stop", waits: forAnyNode},
 	} {
@@ -60,7 +62,7 @@ func TestOneFaultDoesNotDecideAJoin(t *testing.T) {
 	}
 }
 
-// A stall fails all connections of one attempt. Only a firewall that stays makes the follower unreachable.
+// During the wait, a stall fails all connections of one attempt. A firewall fails those of the next attempt too.
 func TestStallDoesNotHideAFollower(t *testing.T) {
 	for stall, joins := range map[time.Duration]bool{5 * time.Second: false, time.Hour: true} {
 		synctest.Test(t, func(t *testing.T) {

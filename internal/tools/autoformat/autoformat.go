@@ -237,6 +237,9 @@ func (n *node) whyJoinOnly(oldClusterFile string) string {
 }
 
 func (n *node) notListed() string {
+	if n.Config.Addresses().WouldStoreWildcard() {
+		return "it advertises " + n.advertised() + ", where nodes on other machines do not reach it"
+	}
 	return listKey + " does not have its advertised address " + n.advertised() + " exactly once"
 }
 

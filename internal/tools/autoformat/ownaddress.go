@@ -25,6 +25,9 @@ import (
 const (
 	lookupTimeout = 2 * time.Second
 	listKey       = "controller.quorum.bootstrap.servers"
+
+	replaceWildcard = "write one address at which the other nodes reach it into its advertised.listeners, and into " +
+		listKey + " of all nodes"
 )
 
 // addressCheck looks for those mistakes.
@@ -162,6 +165,9 @@ func (c *addressCheck) diagnose(v addressView) diagnosis {
 func (c *addressCheck) fixOwnEntries(own []string) []string {
 	list := slices.DeleteFunc(slices.Clone(c.voters), func(entry string) bool { return slices.Contains(own, entry) })
 	changeList := fmt.Sprintf("set %s=%s on all nodes", listKey, strings.Join(append(list, c.advertised()), ","))
+	if c.Config.Addresses().WouldStoreWildcard() {
+		changeList = replaceWildcard
+	}
 	cause := strings.Join(own, " and ") + " in the list is this machine; to make the node an initial voter, "
 	if len(own) > 1 {
 		return []string{cause + changeList}

@@ -110,11 +110,14 @@ func TestWildcardBootstrapsNoDynamicQuorumOfSeveralMachines(t *testing.T) {
 		bootstraps = "error.*it waits for the initial voters "
 	)
 	for name, c := range map[string]struct{ settings, want string }{
-		"three machines":  {machines, `error.*only joins, because .* \[::\]:9093.*set ` + advertised + "\n"},
-		"after the fix":   {machines + " " + advertised, bootstraps},
-		"a static quorum": {machines + " controller.quorum.voters=1@k1:9093,2@k2:9093,3@k3:9093", bootstraps},
-		"one machine":     {listKey + "=k1:9093,k1:9094,localhost:9095", bootstraps},
-		"a lone voter":    {listKey + "=k1:9093", "bootstrapped"},
+		"three machines":       {machines, `error.*only joins, because .* \[::\]:9093.*set ` + advertised + "\n"},
+		"listed as localhost":  {listKey + "=localhost:9093,k2:9093,k3:9093", "error.*only joins.*" + replaceWildcard},
+		"listed as a wildcard": {listKey + "=[::]:9093,k2:9093,k3:9093", "error.*only joins.*" + replaceWildcard},
+		"that, on one machine": {listKey + "=[::]:9093,k1:9094,k1:9095", bootstraps},
+		"after the fix":        {machines + " " + advertised, bootstraps},
+		"a static quorum":      {machines + " controller.quorum.voters=1@k1:9093,2@k2:9093,3@k3:9093", bootstraps},
+		"one machine":          {listKey + "=k1:9093,k1:9094,localhost:9095", bootstraps},
+		"a lone voter":         {listKey + "=k1:9093", "bootstrapped"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := debianHost(t, wildcard+c.settings)

@@ -68,7 +68,8 @@ func (n *joiningNode) confirmedResponder(ctx context.Context, address string, r 
 	if responder == addressing.NoNode {
 		responder = other
 	}
-	// One stall of the network fails both, so a follower counts until two attempts in a row have missed it.
+	// One stall of the network fails both, so a follower counts until two attempts in a row have missed it. In the
+	// first attempt, a stall that outlasts both requests cannot be told from a firewall.
 	previous := n.lastResponder
 	n.lastResponder = responder
 	if responder == addressing.NoNode && previous == addressing.Follower {

@@ -15,8 +15,8 @@ import (
 	"kstorage/metaprops"
 )
 
-// PlanStandalone plans a new cluster for start --standalone. It returns nil if no directory is empty. It takes root as
-// Options has it.
+// PlanStandalone plans a new cluster for start --standalone. It returns nil if no directory is empty. root is the
+// machine's root directory, which has etc/fstab.
 func PlanStandalone(conf *config.Config, o format.Options, root fs.FS) (*format.Plan, error) {
 	dirs := readDirectories(conf)
 	if len(dirs.In(metaprops.Empty)) == 0 {

@@ -182,6 +182,9 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 // fixNotListed is for a controller that does not find its advertised address in the list. If the list is still Kafka's,
 // the mistake is there: a node that advertised that address would not be reached at it, and Kafka would exit.
 func (m *host) fixNotListed() string {
+	if m.Config.Addresses().WouldStoreWildcard() {
+		return "if this node is an initial voter, " + replaceWildcard
+	}
 	if !addressing.IsShippedList(m.voters) {
 		return "if this node is an initial voter, put its entry of the list into advertised.listeners"
 	}
