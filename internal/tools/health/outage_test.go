@@ -65,13 +65,17 @@ func TestOutage(t *testing.T) {
 			ControllersEmpty, ""},
 		{"a node leads", withFirst(censusOf("ree", 1, 2, 3), func(c *Contact) { c.Leads = evidence.Yes() }),
 			LeaderUnusable, "node 1 at c1:1 leads"},
+		{"a controller was not asked", censusOf("re", 1, 2, 3), ControllersEmpty, ""},
+		{"an empty node without an id is not node 0",
+			withFirst(censusOf("ere", 0, 2, 3), func(c *Contact) { c.NodeID = evidence.Value[int32]{} }),
+			ControllersEmpty, ""},
 		{"a majority runs", censusOf("rre", 1, 2, 3), NoElection, "reach each other"},
 		{"a majority runs beside a silent node", censusOf("rrs", 1, 2, 3), ControllersDown, "reach each other"},
 		{"nothing responds", censusOf("sss"), AllSilent, "start the controllers"},
 	} {
 		o := test.census.judge()
 		if o.Cause != test.cause || !strings.Contains(o.What+"\n"+o.Fix, test.text) {
-			t.Errorf("%s: %+v", test.name, o)
+			t.Errorf("%s: %+v, want %s and %q", test.name, o, test.cause, test.text)
 		}
 	}
 }

@@ -91,6 +91,25 @@ func TestLatest(t *testing.T) {
 			throughBroker(v)
 			at(v, "3.6")
 		}, "[metadata.version=21 (3.9-IV0)]", "the release of voter 2 is not known"},
+		"an address is another cluster": {addOtherCluster, "[]", notOneCluster},
+		"a controller that is no voter is old": {func(v *View) {
+			v.Node(7).Controller = evidence.Yes()
+			runs(v.Node(7), "3.9")
+		}, "[]", "node 7 does not support"},
+		"an old observer may be registered": {func(v *View) {
+			throughBroker(v)
+			v.Node(5).Broker = evidence.Fact{}
+			runs(v.Node(5), "3.9")
+		}, "[]", "node 5 does not support"},
+		"the first of two registrations is old": {func(v *View) {
+			runs(v.Node(2), "3.9")
+			v.Node(2).Support(features.Claims(false))
+		}, "[]", "node 2 does not support"},
+		"a node lacks a feature": {func(v *View) {
+			v.Node(5).Support([]features.Range{{Name: features.MetadataVersionName, Max: 33}})
+		}, "[]", "node 5 does not support transaction.version"},
+		"a lowered level stays": {func(v *View) { at(v, "4.2", features.Level{Name: "transaction.version", Level: 1}) },
+			"[metadata.version=33 (4.4-IV2) share.version=2]", ""},
 		"disabled features stay off": {func(v *View) {
 			at(v, "4.2", features.Level{Name: "share.version"}, features.Level{Name: "group.version"})
 		}, "[metadata.version=33 (4.4-IV2)]", ""},
@@ -111,6 +130,11 @@ func TestLatest(t *testing.T) {
 		}, all, ""},
 		"a broker's file is not seen": {func(v *View) { v.Node(5).File = unreadFile }, safe,
 			"broker 5, which is not known"},
+		"the dynamic default is not seen": {func(v *View) {
+			v.DefaultMinISR = evidence.Value[int]{}
+			v.Node(4).DynamicMinISR = evidence.Of(2)
+			v.Node(5).DynamicMinISR = evidence.Of(2)
+		}, safe, "may weaken acks=all"},
 		"the dynamic default stays": {func(v *View) {
 			v.Node(5).File = unreadFile
 			v.Node(1).File = unreadFile
@@ -129,7 +153,7 @@ func TestLatest(t *testing.T) {
 		}
 		p := Planner{View: v}.Latest(targets)
 		if fmt.Sprint(p.Levels) != test.levels || !strings.Contains(text(p), test.says) {
-			t.Errorf("%s: %v\n%s", name, p.Levels, text(p))
+			t.Errorf("%s: %v, want %s and %q in\n%s", name, p.Levels, test.levels, test.says, text(p))
 		}
 	}
 }
@@ -142,6 +166,43 @@ func TestLatestNeedsValidation(t *testing.T) {
 	}
 	if p := (Planner{View: v}).Latest(targets); p.Levels != nil || len(p.Blockers) != 1 {
 		t.Errorf("%v\n%s", p.Levels, text(p))
+	}
+}
+
+func TestOlderReleaseHidesNoFailedValidation(t *testing.T) {
+	v := upgradable()
+	at(v, "4.1")
+	targets := []*Target{ReleaseTarget(33), ReleaseTarget(29)}
+	targets[0].Failure = "a reason"
+	targets[1].Accepted = true
+	if p := (Planner{View: v}).Latest(targets); p.Levels != nil || !strings.Contains(text(p), "a reason") {
+		t.Errorf("raises %v, want only a blocker with the reason of the failure\n%s", p.Levels, text(p))
+	}
+}
+
+// Kafka 4.1 with unstable levels claims the level of 4.2, so the client must read the settings of such a node.
+func TestClaimMayBeUnstable(t *testing.T) {
+	for present, want := range map[string]bool{"4.1": true, "4.2": false} {
+		v := upgradable()
+		at(v, present)
+		runs(v.Node(5), "4.2")
+		if got := v.MayClaimUnstable(v.Node(5)); got != want {
+			t.Errorf("at %s: got %t, want %t", present, got, want)
+		}
+	}
+}
+
+func TestConsequences(t *testing.T) {
+	for want, level := range map[string]features.Level{
+		"weakens acks=all": {Name: metadata.EligibleReplicasFeature, Level: 1},
+		"may be one-way":   metadataLevel(features.LatestKafka + 7),
+	} {
+		v := upgradable()
+		v.Levels = []features.Level{metadataLevel(features.LatestKafka)}
+		v.Node(1).File = fileWith(1)
+		if got := Consequences(v, []features.Level{level}); len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("%v: %q, want %q", level, got, want)
+		}
 	}
 }
 

@@ -33,6 +33,8 @@ func TestUnreachableVoters(t *testing.T) {
 		"it fits a follower only": {outcomes: outcomes{1: Rejected, 3: Rejected}, canStop: ids(1, 2, 3)},
 		"it does not fit, and a voter refuses": {outcomes: outcomes{1: Rejected, 2: Rejected, 3: Refused},
 			unhealthy: true, canStop: ids(3), warning: "checked only"},
+		"only a follower gets further than the leader": {outcomes: outcomes{1: NoResponse, 2: Rejected, 3: Rejected},
+			canStop: ids(2, 3), warning: "voter 2 fetches"},
 		"no address is known": {change: func(v *View) { v.Probes = nil },
 			canStop: ids(1, 2, 3), warning: "does not show this client the addresses"},
 		"one address is not known": {change: func(v *View) { v.Probes = v.Probes[:2] },
@@ -70,7 +72,7 @@ func TestUnreachableVoters(t *testing.T) {
 		}
 		warns := (len(warnings) > 0) == (test.warning != "") && strings.Contains(fmt.Sprint(warnings), test.warning)
 		if status.Healthy == test.unhealthy || !slices.Equal(canStop, test.canStop) || !warns {
-			t.Errorf("%s: %s; %v can stop; warnings %q", name, status.Reason, canStop, warnings)
+			t.Errorf("%s: %s; %v can stop; warnings %q; want %+v", name, status.Reason, canStop, warnings, test)
 		}
 	}
 }
@@ -156,6 +158,20 @@ func TestRepairOfUnstoredAddressOnOwnMachine(t *testing.T) {
 		stop, _ := CanStop(v, StopRequest{NodeID: id})
 		if stop.Allowed != want || strings.Contains(stop.Reason, "run the command on") {
 			t.Errorf("%+v", stop)
+		}
+	}
+}
+
+// Voter 3 responds at its address in the voter set, but has registered that of the leader.
+func TestUnstoredAddressLetsOnlyItsVoterStop(t *testing.T) {
+	v := cluster{voters: ids(1, 2, 3)}.view()
+	registered := v.Probes[2]
+	registered.Replaces = registered.Address
+	registered.Address = v.Probes[0].Address
+	v.Probes = append(v.Probes, registered)
+	for id, want := range map[int32]bool{2: false, 3: true} {
+		if stop, _ := CanStop(v, StopRequest{NodeID: id}); stop.Allowed != want {
+			t.Errorf("%+v, want %t", stop, want)
 		}
 	}
 }

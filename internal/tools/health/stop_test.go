@@ -110,6 +110,26 @@ func TestCanStop(t *testing.T) {
 			}},
 		"the topic cannot be read": {cluster: with(unreadTopic), id: 4, assumed: 1,
 			no: "unknown min.insync.replicas"},
+		"a broker's own minimum may override the default": {cluster: with(full), id: 4, no: "unknown min.insync.replicas",
+			change: func(v *View) {
+				v.DefaultMinISR = evidence.Of(1)
+				v.Node(6).DynamicMinISR = evidence.Value[int]{}
+			}},
+		"an address is another cluster": {cluster: with(full), id: 4, no: notOneCluster, change: addOtherCluster},
+		"the stop of a broker repairs no voter": {id: 4, no: "no majority",
+			cluster: cluster{voters: three, brokers: brokers, outcomes: map[int32]Outcome{2: Refused, 3: Refused}}},
+		"a silent node may have unseen partitions": {
+			cluster: with(full, 3), id: 3, no: partitionsHidden, change: hidePartitions},
+		"before the copy, a node is no controller": {cluster: with(full), id: 4, no: partitionsHidden,
+			change: func(v *View) {
+				beforeCopy(v)
+				v.Node(4).Broker = evidence.No()
+			}},
+		"before the copy, a controller may be a broker": {cluster: with(full), id: 3, no: partitionsHidden,
+			change: func(v *View) {
+				beforeCopy(v)
+				v.Node(3).Broker = evidence.Fact{}
+			}},
 		"the partitions are not seen": {cluster: with(full), id: 1, no: partitionsHidden, change: hidePartitions},
 	} {
 		v := test.view()

@@ -20,6 +20,11 @@ func TestUnlistedVoters(t *testing.T) {
 			voter.LastFetch = min(voter.LastFetch, 109_000)
 			voter.LastCaughtUp = voter.LastFetch
 		}, never},
+		"it falls behind from 2 s to 15 s": {func(second int, _ *Quorum, voter *Replica) {
+			if second < 15 {
+				voter.LastCaughtUp = min(voter.LastCaughtUp, 102_000)
+			}
+		}, 25},
 		"it catches up after 15 s": {func(second int, _ *Quorum, voter *Replica) {
 			if second < 15 {
 				voter.LastCaughtUp = unknownNumber
@@ -43,7 +48,7 @@ func TestUnlistedVoters(t *testing.T) {
 			overdue, expected := u.Add(q, []int32{1})
 			want := tt.overdueAt != never && second >= tt.overdueAt
 			if (len(overdue) == 1) != want || (expected == nil) != want {
-				t.Errorf("%s: after %d s: %v, %v", name, second, overdue, expected)
+				t.Errorf("%s: after %d s: %v, %v, want it overdue: %t", name, second, overdue, expected, want)
 			}
 		}
 	}

@@ -112,6 +112,17 @@ func hidePartitions(v *View) { v.Partitions = evidence.Missing[iter.Seq[*Partiti
 
 const partitionsHidden = "the partitions could not be read: a reason"
 
+func beforeCopy(v *View) {
+	v.Migration = BeforeCopy
+	hidePartitions(v)
+}
+
+func addOtherCluster(v *View) {
+	v.Addresses = []Address{{Address: "other:1", ClusterID: evidence.Of("other")}}
+}
+
+const notOneCluster = "the addresses are not one cluster: other:1 belongs to cluster other"
+
 // runs gives a node the ranges of a Kafka release.
 func runs(n *Node, release string) {
 	version, _ := features.ParseVersion(release, false)
@@ -184,6 +195,10 @@ func TestStatus(t *testing.T) {
 			cluster: cluster{voters: three, brokers: ids(4), down: ids(4)},
 			fault:   "the cluster has 0 Kafka brokers in service, not 1",
 			change:  func(v *View) { v.Node(4).Ranges = evidence.Of(features.Claims(false)) }},
+		"an address is another cluster": {cluster: cluster{voters: three}, fault: notOneCluster, change: addOtherCluster},
+		"a broker is down, and may be fenced": {Requirements: all, fault: "broker 4 is down",
+			cluster: cluster{voters: three, brokers: ids(4), down: ids(4)},
+			change:  func(v *View) { v.Node(4).Unfenced = evidence.Fact{} }},
 		"the partitions are not seen": {Requirements: all, cluster: cluster{voters: three}, fault: partitionsHidden,
 			change: hidePartitions},
 	} {
@@ -194,7 +209,7 @@ func TestStatus(t *testing.T) {
 		s := NewStatus(v, test.Requirements)
 		wrongFault := !s.Healthy && s.Reason != test.fault
 		if s.Healthy != (test.fault == "") || wrongFault {
-			t.Errorf("%s: %t, %s", name, s.Healthy, s.Reason)
+			t.Errorf("%s: %t, %s, want the fault %q", name, s.Healthy, s.Reason, test.fault)
 		}
 	}
 }
@@ -248,6 +263,8 @@ func TestSplit(t *testing.T) {
 		"two leaders in one epoch":      {change: func(q *Quorum) { q.LeaderID = 2 }, split: true},
 		"the node id with another disk": {change: func(q *Quorum) { q.Voters[0].DirectoryID[1] = 9 }, split: true},
 		"the same static leader":        {static: true, change: func(*Quorum) {}},
+		"a static leader that is no voter here": {static: true, split: true,
+			change: func(q *Quorum) { *q = Quorum{LeaderID: 9, LeaderEpoch: 4, Voters: []Replica{{NodeID: 9}}} }},
 		"a static node id somewhere else": {static: true, split: true,
 			change: func(q *Quorum) { q.Voters[0].Endpoints = []raft.Endpoint{{Host: "x"}} }},
 	} {
@@ -260,7 +277,7 @@ func TestSplit(t *testing.T) {
 			{Address: "other:1", ClusterID: evidence.Of("id"), Quorum: evidence.Of(other)},
 		}
 		if split := v.Split(); (split != nil) != test.split {
-			t.Errorf("%s: %v", name, split)
+			t.Errorf("%s: %v, want a split: %t", name, split, test.split)
 		}
 	}
 }
@@ -300,5 +317,50 @@ func TestVoterChanges(t *testing.T) {
 	v.Watch.Add(cluster{voters: ids(1, 2)}.quorum(2500))
 	if why := new(VoterChanges).Pending(v, time.Time{}); !strings.Contains(why, "just changed") {
 		t.Errorf("a voter was removed during the watch: %q", why)
+	}
+}
+
+// A broker does not show which nodes are controllers.
+func TestObserverOfUnknownRoleMayJoin(t *testing.T) {
+	for name, test := range map[string]struct {
+		node  Node
+		waits bool
+	}{
+		"it is not listed":   {Node{ID: 3}, true},
+		"a fenced broker":    {Node{ID: 3, Broker: evidence.Yes(), Unfenced: evidence.No()}, true},
+		"an unfenced broker": {Node{ID: 3, Broker: evidence.Yes(), Unfenced: evidence.Yes()}, false},
+	} {
+		v := cluster{voters: ids(1, 2), observers: ids(3)}.view()
+		*v.Node(3) = test.node
+		changes := VoterChanges{Timeout: time.Minute}
+		if why := changes.Pending(v, time.Unix(0, 0)); (why != "") != test.waits {
+			t.Errorf("%s: %q, want a wait: %t", name, why, test.waits)
+		}
+	}
+}
+
+func TestChangeOfVotersRestartsTheWait(t *testing.T) {
+	var changes VoterChanges
+	start := time.Unix(0, 0)
+	changes.Pending(cluster{voters: ids(1, 3)}.view(), start)
+	v := cluster{voters: ids(1, 2), observers: ids(3)}.view()
+	v.Node(3).File = evidence.Of(Settings{AutoJoin: true})
+	if why := changes.Pending(v, start.Add(joinTime)); !strings.Contains(why, "controller 3") {
+		t.Errorf("%q, want a wait for controller 3", why)
+	}
+}
+
+func TestSilentLeaderOfAPartitionHasFailed(t *testing.T) {
+	c := cluster{voters: ids(1), brokers: ids(4, 5), down: ids(4, 5)}
+	c.partitions = []Partition{partition(c.brokers, c.brokers, NotSet)}
+	if failed := c.view().FailedLeaders(); len(failed) != 1 || !strings.Contains(failed[0], "broker 4") {
+		t.Errorf("%q, want only broker 4", failed)
+	}
+}
+
+func TestUnfencedBrokerCountsAsANodeThatIsDown(t *testing.T) {
+	v := cluster{voters: ids(1), brokers: ids(4), down: ids(4)}.view()
+	if !v.HasNodeDown() {
+		t.Error("no node is down, want broker 4")
 	}
 }

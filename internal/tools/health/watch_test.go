@@ -1,6 +1,10 @@
 package health
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/google/uuid"
+)
 
 func TestWatchEndsAtAnElection(t *testing.T) {
 	for name, test := range map[string]struct {
@@ -19,6 +23,35 @@ func TestWatchEndsAtAnElection(t *testing.T) {
 		continues := w.Add(q)
 		if continues != test.continues || w.IsUp(3) != test.continues {
 			t.Errorf("%s: continues: %t, counts the fetch: %t, want %t", name, continues, w.IsUp(3), test.continues)
+		}
+	}
+}
+
+// A node that passes for down may be stopped or unregistered without further checks.
+func TestOldDiskDoesNotHideARunningNode(t *testing.T) {
+	w := cluster{voters: ids(1), brokers: ids(4)}.view().Watch
+	w.Last.Observers = append(w.Last.Observers, Replica{NodeID: 4, DirectoryID: uuid.UUID{9}, LastFetch: 900})
+	if !w.IsUp(4) {
+		t.Error("node 4 is down, want the state of the disk that has fetched last")
+	}
+}
+
+func TestWatchSettles(t *testing.T) {
+	for name, test := range map[string]struct {
+		cluster
+		want bool
+	}{
+		"all are caught up":  {cluster{}, true},
+		"a voter is silent":  {cluster{down: ids(3)}, false},
+		"a broker is silent": {cluster{down: ids(4)}, true},
+		"a broker lags":      {cluster{lagging: ids(4)}, false},
+	} {
+		test.voters = ids(1, 2, 3)
+		test.brokers = ids(4)
+		w := test.view().Watch
+		w.Add(test.quorum(2000 + WatchTime.Milliseconds()))
+		if got := w.Settled(); got != test.want {
+			t.Errorf("%s: got %t, want %t", name, got, test.want)
 		}
 	}
 }
