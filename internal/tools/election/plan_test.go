@@ -24,6 +24,11 @@ func unreadable(broker int32) Replica {
 	return Replica{Broker: broker, Running: true, Log: evidence.Missing[Log]("access denied")}
 }
 
+// expired is a replica whose records have all expired.
+var expired = Replica{
+	Broker: 2, Running: true, Log: evidence.Of(Log{StartOffset: 90, EndOffset: 90, LastEpoch: NoEpoch}),
+}
+
 func offline(replicas ...Replica) Partition {
 	return Partition{Topic: "orders", Leader: metadata.NoLeader, Replicas: replicas}
 }
@@ -52,14 +57,13 @@ func mustParse(t *testing.T, list string) Lost {
 
 func TestDecisions(t *testing.T) {
 	of := metadata.BrokersOf
-	expired := Replica{Broker: 2, Running: true, Log: evidence.Of(Log{StartOffset: 90, EndOffset: 90, LastEpoch: NoEpoch})}
 	skipped := running(1, 9, 4)
 	skipped.InOfflineDirectory = true
 	for _, c := range []struct {
 		name           string
 		replicas       []Replica
 		isr, elr, last metadata.Brokers
-		fixed          bool
+		fixed, unclean bool
 		lost           string
 		action         Action
 		brokers        []int32 // the leader, or those to start or stop
@@ -73,6 +77,8 @@ func TestDecisions(t *testing.T) {
 		{name: "the controller would skip the best log", replicas: []Replica{skipped, empty(2)}, action: ReadLogs},
 		{name: "it would not skip an equal one", replicas: []Replica{skipped, running(2, 9, 4)},
 			action: Reorder, brokers: []int32{2}},
+		{name: "nor an equal one that comes first", replicas: []Replica{running(2, 9, 4), skipped},
+			action: Elect, brokers: []int32{2}},
 		{name: "each log beats the next", replicas: []Replica{running(3, 99, 3), expired, running(1, 50, 4)},
 			action: Reorder, brokers: []int32{2}},
 		{name: "a disk has failed", replicas: []Replica{running(1, 9, NoEpoch), {Broker: 2, Failed: true}},
@@ -105,12 +111,19 @@ func TestDecisions(t *testing.T) {
 			elr: of(3), last: of(2), lost: "3", action: Elect, brokers: []int32{1}},
 		{name: "the best log is in the ISR", replicas: []Replica{empty(2), running(1, 9, NoEpoch)},
 			isr: of(1), action: Elect, brokers: []int32{1}},
+		{name: "Kafka trusts neither of two last known replicas", replicas: []Replica{empty(2), running(1, 9, 4), down(3)},
+			last: of(1, 3), lost: "3", action: Reorder, brokers: []int32{1}},
+		{name: "a lost broker in the ISR is starting", replicas: []Replica{running(1, 9, 4), starting(2)},
+			isr: of(2), lost: "2", action: CheckDisks, brokers: []int32{2}},
+		{name: "a lost broker is starting, and may win uncleanly", replicas: []Replica{down(1), starting(2)},
+			unclean: true, lost: "2", action: CheckDisks, brokers: []int32{2}},
 		{name: "a log is unknown", replicas: []Replica{running(1, 9, NoEpoch), unreadable(2)}, lost: "2", action: ReadLogs},
 		{name: "all replicas are lost", replicas: []Replica{down(2), down(3)}, lost: "2,3", action: StartEmpty},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := Partition{Topic: "orders", Replicas: c.replicas, ISR: c.isr, ELR: c.elr, LastKnownELR: c.last}
 			p.FixedOrder = c.fixed
+			p.AllowsUnclean = evidence.Is(c.unclean)
 			plan := NewPlan([]Partition{p}, mustParse(t, c.lost))
 			brokers := slices.Concat(plan.Leaders(), plan.Brokers())
 			if plan[0].Action != c.action || !slices.Equal(brokers, c.brokers) {
@@ -122,10 +135,43 @@ func TestDecisions(t *testing.T) {
 
 // A broker cannot name an epoch for a log whose records have all expired, so to ask would block the election.
 func TestExpiredLogNeedsNoEpoch(t *testing.T) {
-	expired := Replica{Broker: 2, Running: true, Log: evidence.Of(Log{StartOffset: 90, EndOffset: 90, LastEpoch: NoEpoch})}
 	p := offline(running(1, 50, NoEpoch), expired, running(3, 40, NoEpoch))
 	if p.NeedsEpoch(expired) || !p.NeedsEpoch(p.Replicas[0]) {
 		t.Error("only the logs with records need an epoch")
+	}
+}
+
+func TestOnlyLogNeedsAnEpochOnRequest(t *testing.T) {
+	for _, want := range []bool{false, true} {
+		p := offline(running(1, 50, NoEpoch), empty(2))
+		p.WantsEpochs = want
+		if got := p.NeedsEpoch(p.Replicas[0]); got != want {
+			t.Errorf("got %t, want %t", got, want)
+		}
+	}
+}
+
+// If the winner fails in the last moment, the controller elects the next replica.
+func TestNextBestLogComesSecond(t *testing.T) {
+	d := decide(offline(running(3, 50, 4), expired, running(1, 99, 4)), Lost{})
+	want := []int32{1, 2, 3}
+	if got := d.bestFirst(); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestUrgency(t *testing.T) {
+	for name, c := range map[string]struct {
+		partition Partition
+		want      bool
+	}{
+		"an empty broker is eligible":          {lastLedBy(1, running(1, 9, 4), empty(2)), true},
+		"the lost last leader is starting":     {lastLedBy(3, starting(3), down(2)), true},
+		"it runs, and wins only after a start": {lastLedBy(3, empty(3), down(2)), false},
+	} {
+		if got := NewPlan([]Partition{c.partition}, mustParse(t, "3")).IsUrgent(); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
 	}
 }
 
@@ -296,6 +342,28 @@ func TestFilesReorderOnlyIfLostBrokerCanStart(t *testing.T) {
 		partitions := numbered(offline(down(2), running(1, 9, NoEpoch)), other)
 		if got := NewPlan(partitions, mustParse(t, "2")).ForFiles()[0].Action; got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+// Broker 2 has lost only one disk. It runs, so format --auto does not keep it from winning.
+func TestFilesReorderIfShorterLogRuns(t *testing.T) {
+	failed := lastLedBy(2, Replica{Broker: 2, Failed: true}, running(1, 9, 4))
+	partitions := numbered(offline(empty(2), running(1, 9, 4)), failed)
+	if got := NewPlan(partitions, mustParse(t, "2:orders:1")).ForFiles()[0].Action; got != Reorder {
+		t.Errorf("got %s, want %s", got, Reorder)
+	}
+}
+
+func TestEachFileOfAnEarlierPlanStays(t *testing.T) {
+	plan := NewPlan([]Partition{offline(empty(2), running(1, 9, 4))}, Lost{})
+	for _, name := range []string{"reorder-1.json", "elect-1.json", "restore-1.json"} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if files, err := plan.WriteFiles(dir); err != nil || filepath.Base(files.Elect) != "elect-2.json" {
+			t.Errorf("beside %s: %+v, %v, want the number 2", name, files, err)
 		}
 	}
 }

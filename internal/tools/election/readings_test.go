@@ -2,8 +2,11 @@ package election
 
 import (
 	"context"
+	"encoding/base64"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"math"
 	"os/exec"
@@ -52,6 +55,7 @@ func TestLaterRunComparesStoppedLog(t *testing.T) {
 		{"a longer one of a newer epoch", read, running(2, 100, 2), nil, Down},
 		{"a longer one of an unknown epoch", read, running(2, 100, NoEpoch), nil, Down},
 		{"the stopped log has an unknown epoch", running(3, 80, NoEpoch), longer, nil, Down},
+		{"the stopped log could not be read", unreadable(3), running(2, 100, 0), nil, Down},
 		{"the stopped log is empty", empty(3), longer, nil, DeclaredLost},
 		{"its real directory is offline", recreated, longer, nil, Down},
 		{"the best log continues the longer one", read, lagging, newerEpoch, DeclaredLost},
@@ -127,6 +131,34 @@ func TestEpochOfOnlyRunningLog(t *testing.T) {
 	}
 }
 
+// A leader has come and gone between the two looks, so a log of the same length may have other records.
+func TestEpochOfALaterOutageIsNotTaken(t *testing.T) {
+	lost := mustParse(t, printed(printedLost, stopOf3(ledBy3(1, running(3, 80, 1), down(2))).Command))
+	cluster := &epochsCluster{later: ledBy3(1, down(3), running(2, 100, 1))}
+	cluster.later.LeaderEpoch += 2
+	cluster.partition = ledBy3(1, down(3), running(2, 100, NoEpoch))
+	if result, err := Run(t.Context(), cluster, lost, "", nil); err != nil || result.Plan[0].Action != StartBroker {
+		t.Errorf("%+v, %v, want %s", result.Plan, err, StartBroker)
+	}
+}
+
+// Broker 3 must stop, because its log is behind one that has expired.
+func TestEpochIsReadBeforeAStopUnlessThatIsUrgent(t *testing.T) {
+	ahead := expired
+	ahead.Broker = 1
+	for want, eligible := range map[int32]Replica{1: down(2), NoEpoch: starting(2)} {
+		cluster := &epochsCluster{later: ledBy3(0, running(3, 80, 1))}
+		cluster.partition = ledBy3(0, running(3, 80, NoEpoch), eligible, ahead)
+		result, err := Run(t.Context(), cluster, Lost{}, "", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := result.Plan[0].Replicas[0].Log.LastEpoch; got != want {
+			t.Errorf("urgent: %t, got the epoch %d, want %d", result.Plan.IsUrgent(), got, want)
+		}
+	}
+}
+
 func TestStartOfLastLeaderPromisesNoComparison(t *testing.T) {
 	eligible := ledBy3(0, down(3), running(1, 60, 1), down(2))
 	crashed := ledBy3(0, down(3), running(1, 60, 1), running(2, 60, 1))
@@ -191,4 +223,25 @@ func TestReadingsSurviveOnlyAWholePaste(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestReadingsOfOneTopicKeepTheirBrokers(t *testing.T) {
+	want := readings{{broker: 2, topic: 7}: {endOffset: 80}, {broker: 3, topic: 7}: {endOffset: 60}}
+	if got := mustParse(t, Lost{readings: want}.String()).readings; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// Each of these would make a log seem shorter than any other.
+func TestInvalidReadingWithValidChecksum(t *testing.T) {
+	for name, body := range map[string][]byte{
+		"no end offset":         appendVarints(nil, 1, 5, 2),
+		"a negative end offset": appendVarints(nil, 1, 5, 2, math.MaxUint64),
+	} {
+		checksum := binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(body))
+		_, err := ParseLost(readingsPrefix + base64.RawURLEncoding.EncodeToString(append(checksum, body...)))
+		if !errors.Is(err, errCorruptReadings) {
+			t.Errorf("%s: %v, want %v", name, err, errCorruptReadings)
+		}
+	}
 }

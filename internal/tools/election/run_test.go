@@ -18,9 +18,10 @@ type racingCluster struct {
 	calls     int
 	at        moment
 	change    func(*Partition)
-	refuses   bool  // each reordering
-	lookErr   error // once the partition has a leader
-	electErr  error // comes after the election has taken effect
+	failsAt   moment // this call returns errRequest
+	refuses   bool   // each reordering
+	lookErr   error  // once the partition has a leader
+	electErr  error  // comes after the election has taken effect
 }
 
 // moment is the number of the call before which a partition changes.
@@ -29,11 +30,23 @@ type moment int
 const (
 	beforeSurvey moment = iota + 1
 	afterSurvey
-	_
+	beforeReordering
 	afterReordering
 	afterLastCheck
 	afterElection
+	beforeRestoring
+	beforeLastSurvey
 )
+
+var errRequest = errors.New("the request has failed")
+
+// failure returns the error of the current call.
+func (c *racingCluster) failure() error {
+	if moment(c.calls) == c.failsAt {
+		return errRequest
+	}
+	return nil
+}
 
 func (c *racingCluster) call() Partition {
 	c.calls++
@@ -47,9 +60,9 @@ func (c *racingCluster) call() Partition {
 
 func (c *racingCluster) Survey(context.Context, Lost) (*Outage, error) {
 	if p := c.call(); p.Leader == metadata.NoLeader {
-		return &Outage{Partitions: []Partition{p}}, nil
+		return &Outage{Partitions: []Partition{p}}, c.failure()
 	}
-	return &Outage{}, nil
+	return &Outage{}, c.failure()
 }
 
 func (c *racingCluster) Look(context.Context, []Key) (map[Key]Partition, error) {
@@ -57,7 +70,7 @@ func (c *racingCluster) Look(context.Context, []Key) (map[Key]Partition, error) 
 	if p.Leader != metadata.NoLeader && c.lookErr != nil {
 		return nil, c.lookErr
 	}
-	return map[Key]Partition{p.Key(): p}, nil
+	return map[Key]Partition{p.Key(): p}, c.failure()
 }
 
 func (c *racingCluster) LookAtEpochs(ctx context.Context, keys []Key) (map[Key]Partition, error) {
@@ -77,7 +90,7 @@ func (c *racingCluster) Reorder(_ context.Context, assignments []Assignment) (Re
 	for _, broker := range assignments[0].Replicas {
 		c.partition.Replicas = append(c.partition.Replicas, p.Replicas[slices.Index(brokersOf(p.Replicas), broker)])
 	}
-	return nil, nil
+	return nil, c.failure()
 }
 
 func (c *racingCluster) Elect(context.Context, []Key) (Refusals, error) {
@@ -124,6 +137,7 @@ func TestChangesDuringRun(t *testing.T) {
 		{name: "nothing changes", leader: 1, order: old},
 		{"the cluster has healed", beforeSurvey, lead(3), 3, old, false},
 		{"it has healed and failed again", beforeSurvey, lead(none), none, old, false},
+		{"a leader comes and goes before the reordering", afterSurvey, lead(none), none, old, false},
 		{"a reassignment begins", afterSurvey, move, none, old, false},
 		{"a reassignment has ended", afterSurvey, swap, none, []int32{3, 2, 1, 4}, false},
 		{"the topic is created again", afterSurvey, func(p *Partition) { p.TopicID[0]++ }, none, old, false},
@@ -155,6 +169,9 @@ func TestChangesDuringRun(t *testing.T) {
 			if (slices.Equal(c.order, ours) && result.Reordered != 1) || (slices.Equal(c.order, old) && result.Reordered != 0) {
 				t.Errorf("the result counts %d reordered partitions", result.Reordered)
 			}
+			if c.leader == none && len(result.Elected) > 0 {
+				t.Errorf("the result reports the elections %+v, want none", result.Elected)
+			}
 			if done := c.leader != none && !c.wrong; result.Done() != done || (err != nil) != c.wrong {
 				t.Fatalf("done: %t, error: %v", result.Done(), err)
 			}
@@ -174,6 +191,52 @@ func TestRefusedReordering(t *testing.T) {
 	result, err := c.confirm(t)
 	if !slices.Equal(result.Plan.With(StopEarlier).Brokers(), []int32{2}) || len(result.Warnings) != 1 {
 		t.Errorf("an empty replica comes first: %+v, %v", result, err)
+	}
+}
+
+// The operator has confirmed the election of broker 1, and of no other.
+func TestBetterLogThatReturnsNeedsANewPlan(t *testing.T) {
+	c := &racingCluster{refuses: true, at: afterReordering, change: become(running(3, 10, 4))}
+	c.partition = offline(down(3), running(1, 9, 4))
+	if _, err := c.confirm(t); err != nil || c.partition.Leader != metadata.NoLeader {
+		t.Errorf("broker %d leads, %v, want no election", c.partition.Leader, err)
+	}
+}
+
+func TestFailedRequestEndsTheRun(t *testing.T) {
+	const none = metadata.NoLeader
+	for at, leader := range map[moment]int32{
+		beforeSurvey: none, afterSurvey: none, beforeReordering: none, afterReordering: none, beforeLastSurvey: 1,
+	} {
+		c := &racingCluster{partition: offline(empty(2), running(1, 9, 4)), failsAt: at}
+		result, err := c.confirm(t)
+		if !errors.Is(err, errRequest) || result.Done() || c.partition.Leader != leader {
+			t.Errorf("call %d: leader %d, %v, want %d, %v", at, c.partition.Leader, err, leader, errRequest)
+		}
+	}
+}
+
+func TestFailureToRestoreTheOrderIsAWarning(t *testing.T) {
+	c := &racingCluster{partition: offline(empty(2), running(1, 9, 4)), failsAt: beforeRestoring}
+	result, err := c.confirm(t)
+	warns := strings.Contains(strings.Join(result.Warnings, "\n"), errRequest.Error())
+	if err != nil || !warns || result.Reordered != 1 {
+		t.Errorf("%+v, %v, want one reordered partition, and a warning", result, err)
+	}
+}
+
+// The empty broker 2 wins. The cluster has only one partition, so that also stands for the later batch.
+func TestWrongLeaderLeadsToACheckOfLaterBatches(t *testing.T) {
+	const laterLook moment = 4
+	for failsAt, want := range map[moment]string{0: "instead of broker 4", laterLook: "cannot check"} {
+		c := &racingCluster{partition: offline(running(1, 9, 4), empty(2)), failsAt: failsAt}
+		batch := NewPlan([]Partition{c.partition}, Lost{})
+		later := NewPlan([]Partition{offline(running(4, 9, 4), empty(2))}, Lost{})
+		lead(2)(&c.partition)
+		r := &run{cluster: c}
+		if err := r.carryOut(t.Context(), batch, later); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
 	}
 }
 

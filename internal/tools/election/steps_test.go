@@ -40,6 +40,8 @@ func TestOrderOfSteps(t *testing.T) {
 	lagging.IsPrefix = evidence.Yes()
 	twoEligible := lastLedBy(1, empty(1), combined(2), combined(3))
 	twoEligible.ELR = metadata.BrokersOf(2, 3)
+	withoutELR := offline(down(1), down(2))
+	withoutELR.ISR = metadata.BrokersOf(2)
 	for _, c := range []struct {
 		name       string
 		partitions []Partition
@@ -53,6 +55,8 @@ func TestOrderOfSteps(t *testing.T) {
 			"3:orders:0", `^Start broker 2 on .* Do not start broker 3 yet`},
 		{"the ELR starts last", numbered(lastLedBy(3, empty(3), down(2), down(1))), "",
 			`^Start broker 1 on .* Do not start broker 2 yet`},
+		{"the ELR is not offered as lost while it waits", numbered(lastLedBy(3, empty(3), down(2), down(1))), "",
+			` --lost-disks 1$`},
 		{"the repair of a disk is a start too",
 			numbered(lastLedBy(3, running(3, 60, 0), Replica{Broker: 2, Failed: true}, running(1, 100, 0))), "",
 			`^Stop broker 3 first,.* Wait until the process has ended\. Then run .* only for this outage`},
@@ -76,8 +80,18 @@ func TestOrderOfSteps(t *testing.T) {
 		{"only the start of the second broker ends an outage",
 			numbered(lastLedBy(1, down(1), down(2)), lastLedBy(2, down(1), down(2))), "1:orders:0,2:orders:1",
 			`^Start broker 2 .* Do not start broker 1 yet`},
+		{"without an ELR, the ISR shows the last leader", numbered(withoutELR), "",
+			`^Start broker 2 .* Do not start broker 1 yet`},
+		{"a harmful start waits for another step",
+			numbered(lastLedBy(2, down(2), unreadable(1)), offline(down(2))), "2:orders:0",
+			`^Do not elect .* Do not start broker 2 yet`},
+		{"a stop withdraws the declaration of a replica that has records",
+			numbered(moving(offline(empty(3), running(1, 9, 4))), offline(running(3, 9, 4), down(2))), "3:orders:1",
+			`^Stop broker 3,.*\n.* --lost-disks 3:orders:0\n`},
 		{"the loser is longer", numbered(offline(running(2, 3, 2), running(1, 100, 0), down(3))), "3",
 			`^Elect broker 2 .* only on broker 3.* can delete records of broker 1, so first copy its files of orders-0\.\n`},
+		{"the loser goes beyond an expired winner", numbered(offline(running(3, 99, 3), expired, running(1, 50, 4))), "",
+			`^Elect broker 2 .* can delete records of broker 3`},
 		{"the loser could not be compared", numbered(offline(running(2, 100, 2), running(1, 60, 0))), "",
 			`can delete records of broker 1`},
 		{"the loser only lags", numbered(offline(running(2, 100, 2), lagging)), "", `^Elect broker 2 for 1 partition\.\n`},
