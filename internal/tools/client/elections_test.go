@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/election"
 )
 
@@ -25,6 +27,53 @@ func TestReorderingForbidsOtherReplicationFactor(t *testing.T) {
 		_, err := e.Reorder(t.Context(), []election.Assignment{{Key: election.Key{Topic: "t"}, Replicas: []int32{5, 4}}})
 		if err != nil || sent.AllowReplicationFactorChange {
 			t.Errorf("%+v, %v", sent, err)
+		}
+	})
+}
+
+func TestLookTrustsNoChangedCluster(t *testing.T) {
+	for want, change := range map[string]func(*model, *Elections){
+		"belongs to cluster":        func(_ *model, e *Elections) { e.watch.Last.ClusterID = "surveyed" },
+		"is behind in the metadata": func(m *model, _ *Elections) { m.stale = modelBrokers },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			cluster := m.client(m.network(), "b4:1")
+			cluster.options.Settings.Timeout = 2 * time.Second
+			e := cluster.Elections()
+			if _, err := e.Survey(t.Context(), election.Lost{}); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			change(m, e)
+			if _, err := e.Look(t.Context(), []election.Key{{Topic: "t"}}); !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%v, want %q", err, want)
+			}
+		})
+	}
+}
+
+// Behind a load balancer, the next connection may lead to a broker that has not caught up.
+func TestLookNeedsOneConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		nodes := m.network()
+		broker := nodes["b4:1"]
+		nodes["b4:1"] = func(frame []byte) []byte {
+			if header, _, _ := wire.DecodeRequestHeader(frame); header.Key == int16(kmsg.DescribeTopicPartitions) {
+				return closeAfter(broker(frame))
+			}
+			return broker(frame)
+		}
+		cluster := m.client(nodes, "b4:1")
+		cluster.options.Settings.Timeout = 2 * time.Second
+		e := cluster.Elections()
+		if _, err := e.Survey(t.Context(), election.Lost{}); err != nil {
+			t.Fatal(err)
+		}
+		const want = "the connection" // the client notices its end before or during the next request
+		if _, err := e.Look(t.Context(), []election.Key{{Topic: "t"}}); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%v, want %q", err, want)
 		}
 	})
 }

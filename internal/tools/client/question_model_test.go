@@ -58,7 +58,7 @@ func (m *model) network() network {
 	apis := slices.Concat(quorumAPIs, []int16{int16(kmsg.Fetch), int16(kmsg.DescribeConfigs),
 		int16(kmsg.SASLHandshake), int16(kmsg.SASLAuthenticate)})
 	brokerAPIs := slices.Concat(apis, []int16{int16(kmsg.Metadata), int16(kmsg.DescribeACLs),
-		int16(kmsg.DescribeLogDirs), int16(kmsg.ListPartitionReassignments)})
+		int16(kmsg.DescribeLogDirs), int16(kmsg.ListPartitionReassignments), int16(kmsg.DescribeTopicPartitions)})
 	nodes := network{}
 	for id := int32(1); id <= 6; id++ {
 		respond := func(q kmsg.Request) (kmsg.Response, error) { return m.respond(id, q) }
