@@ -146,3 +146,45 @@ func TestSplitDuringTheWaitIsAnError(t *testing.T) {
 		got.requireWait(t, leaves)
 	})
 }
+
+func TestEachCommandNoticesTwoClusters(t *testing.T) {
+	for command, exit := range map[string]int{
+		"plan": 0, "plan --release-version 4.1": 0, "upgrade --latest": 1, "upgrade --release-version 4.1": 1,
+		"downgrade --release-version 4.0": 1, "disable --feature group.version": 1,
+	} {
+		t.Run(command, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := standbyOf41()
+				addresses := c.startBroker(t, 0) + "," + c.startBroker(t, time.Second)
+				time.Sleep(time.Second)
+				got := c.run(addresses, command)
+				if got.exit != exit || !strings.Contains(got.stdout+got.stderr, "not one cluster") {
+					t.Errorf("%s: %+v, want exit code %d, and a report of the second cluster", command, got, exit)
+				}
+			})
+		})
+	}
+}
+
+func TestPlanOffersNoUpgradeThatTheClusterRefuses(t *testing.T) {
+	for _, command := range []string{"plan --json", "plan --json --release-version 4.0"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := standbyOf41()
+			c.known["metadata.version"] = [3]int16{7, 25, 21} // the leader refuses the other features of 4.0
+			c.run(c.startBroker(t, 0), command).require(t, 0, "has not accepted", `"command": ""`)
+		})
+	}
+}
+
+func TestNamedUpgradeWarnsOfItsRisks(t *testing.T) {
+	for level, want := range map[string]string{
+		"eligible.leader.replicas.version=1": "may weaken acks=all",
+		"metadata.version=27":                "cannot check the release of voter 3",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := standbyOf41()
+			c.known = map[string][3]int16{"metadata.version": {7, 27, 14}, "eligible.leader.replicas.version": {0, 1, 0}}
+			c.run(c.startBroker(t, 0), "upgrade --dry-run --feature "+level).require(t, 0, want)
+		})
+	}
+}
