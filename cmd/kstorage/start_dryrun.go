@@ -31,7 +31,7 @@ func (s *session) dryRun(ctx context.Context, o *startOptions, in config.Input) 
 	formatting := ""
 	if invalid == nil {
 		formatting, err = s.previewFormat(ctx, o, in, conf)
-		obstacles = errors.Join(obstacles, err)
+		obstacles = errors.Join(obstacles, s.checkVolumes(conf, o.auto.On), err)
 	}
 	check := node.Check
 	if formatting != "" { // the directories are still empty, so only the settings can be checked

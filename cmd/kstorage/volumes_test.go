@@ -9,7 +9,8 @@ import (
 	"testing/fstest"
 )
 
-// The cases are dry runs in an imagined container, so they write nothing to its paths on this machine.
+// The cases run in an imagined container, and must write nothing to its paths on this machine. So they are dry runs, or
+// have a --request-log that cannot be opened.
 func TestContainers(t *testing.T) {
 	type files = map[string]string
 	const (
@@ -39,6 +40,10 @@ func TestContainers(t *testing.T) {
 			files: files{confluent: "", "tmp/kafka-logs/meta.properties": node1}, want: `"/tmp/kafka-logs"`},
 		{name: "Confluent's volume in another image", files: files{volume: node1}, command: "format --auto --dry-run",
 			exit: 1, want: `/var/lib/kafka/data has the data of a node(.|\n)*--override log.dirs=/var/lib/kafka/data\n`},
+		{name: "the same for start", files: files{volume: node1}, command: "start --auto --request-log /",
+			exit: 1, want: `/var/lib/kafka/data has the data of a node`, never: "WARNING: /var"},
+		{name: "the same for its dry run", files: files{volume: node1}, command: "start --auto --dry-run",
+			exit: 1, want: `/var/lib/kafka/data has the data of a node`},
 		{name: "the volume of our examples", files: files{"var/lib/kafka/log/meta.properties": node1},
 			command: "format --auto --dry-run", exit: 1, want: `/log has the data of a node(.|\n)*server needs that setting`},
 		{name: "another directory is named", files: files{volume: node1}, environ: []string{logDirs},
