@@ -3,6 +3,7 @@ package autoformat
 import (
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"kstorage/internal/storage/logdir"
 )
@@ -37,6 +38,63 @@ func TestBrokerDoesNotPassWithItsCleanShutdown(t *testing.T) {
 			})
 		}
 	}
+}
+
+// In each case the broker has lost d2, and the leader still counts its replica there as in sync.
+func TestAcceptanceNeedsItsWrites(t *testing.T) {
+	for state, lost := range map[string][]string{"formatted": {"d2"}, "empty": {"d2", "m"}} {
+		for _, c := range []struct {
+			name  string
+			fault func(*usedBroker)
+			want  string
+		}{
+			{"no fault", func(*usedBroker) {}, "(nothing|joined)"},
+			{"the new disk fails", func(b *usedBroker) { b.failFormatting("d2") }, ioError},
+			{"the file cannot be written", func(b *usedBroker) { b.mkdir("m/" + acceptedName + tempSuffix + "/x") },
+				"error\ncannot write .*" + acceptedName},
+		} {
+			runOnFakeTime(t, state+", "+c.name, func(t *testing.T) {
+				b := newUsedBroker(t, "broker")
+				b.startLeader().image = b.image
+				b.remove(lost...)
+				c.fault(b)
+				b.expect(b.accepting(), c.want)
+			})
+		}
+	}
+}
+
+func TestJoinAcceptsNoLossByItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newUsedBroker(t, "broker")
+		b.remove("m")
+		b.startLeader()
+		b.expect(b.online(), "joined")
+		clear(b.peers)
+		b.expect(b.online(), waitsFor+"a leader, because this broker may have lost replicas")
+	})
+}
+
+// Otherwise the acceptance would also cover the next loss of that disk.
+func TestAcceptanceEndsWhenTheDiskReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newUsedBroker(t, "broker")
+		withDisk := b.options()
+		b.dropD2()
+		b.expect(b.accepting(), "nothing")
+
+		dryRun := withDisk
+		dryRun.DryRun = true
+		b.expect(dryRun, "nothing$")
+		b.expect(b.online(), "nothing")
+
+		b.expect(withDisk, "nothing$")
+		b.expect(b.online(), waitsFor+"a leader")
+
+		b.expect(b.accepting(), "nothing")
+		b.fail("Remove", "m/"+acceptedName, syscall.EIO)
+		b.expect(withDisk, "error\ncannot remove .*"+acceptedName)
+	})
 }
 
 // accepting returns the options with --accept-lost-replicas.

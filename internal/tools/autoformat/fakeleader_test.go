@@ -3,6 +3,7 @@ package autoformat
 import (
 	"bytes"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,6 +40,9 @@ func imageAt(t *testing.T, release string) *metadata.Image {
 	must(t, err)
 	image := metadata.NewImage()
 	must(t, image.Replay(&record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(level)}, 0))
+	if level.SupportsClusterID() {
+		must(t, image.Replay(&record.ClusterID{ClusterID: testCluster}, 1))
+	}
 	return image
 }
 
@@ -54,6 +58,20 @@ func (m *machine) startLeader() *fakeLeader {
 	}
 	m.startPeer("n2:9093", l.respond)
 	return l
+}
+
+// refuse makes the leader refuse the requests of a kind, after it has served some of them.
+func (l *fakeLeader) refuse(key kmsg.Key, served int32, err *kerr.Error) {
+	var count atomic.Int32
+	l.refuses = func(q kmsg.Request) *kerr.Error {
+		if q.Key() != key.Int16() {
+			return nil
+		}
+		if count.Add(1) <= served {
+			return nil
+		}
+		return err
+	}
 }
 
 // controllerVersions returns the response of a controller to ApiVersions.

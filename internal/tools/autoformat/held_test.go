@@ -248,6 +248,41 @@ func TestLineOfAnEarlierReplicaShowsNoLoss(t *testing.T) {
 			l.rename()
 			l.recoveryPoints(11, onlyC)
 		}, lost},
+		{"moved to another disk before the checkpoint", func(l *timeline) {
+			l.change(8, l.ids[0], nil, 1, 2)
+			l.highWatermarks(9)
+			l.recoveryPoints(10, onlyC)
+		}, lost},
+		{"a failed start long after a move", func(l *timeline) {
+			l.change(4, l.ids[0], nil, 1, 2)
+			l.change(6, l.ids[1], nil, 1, 2)
+			l.highWatermarks(900)
+			l.failToStart(901)
+		}, lost},
+		{"created again and reported, beside the renamed replica", func(l *timeline) {
+			l.recoveryPoints(5, withB)
+			l.recreate()
+			l.rename()
+			l.change(21, l.ids[1], nil, 1, 2)
+			l.highWatermarks(22)
+		}, lost},
+		{"created again, beside the renamed replica and no recovery points", func(l *timeline) {
+			l.recreate()
+			l.rename()
+			l.highWatermarks(21)
+		}, lost},
+		{"never replaced nor reported, beside a renamed replica", func(l *timeline) {
+			l.assign("b", metadata.UnassignedDirectory, 1, 2)
+			l.rename()
+			l.recoveryPoints(5, withB)
+			l.highWatermarks(9)
+		}, lost},
+		{"a failed start, and a record of a newer Kafka before the snapshot", func(l *timeline) {
+			l.appendToLog(newerChange, noOp, noOp)
+			must(l.t, os.Link(l.path(olderSnapshot), l.path(newestSnapshot)))
+			l.highWatermarks(9)
+			l.failToStart(10)
+		}, `error.*may have lost replicas \(it lacks b-0`},
 		{"the broker has only created the recovery points", func(l *timeline) {
 			l.highWatermarks(9)
 			l.recoveryPoints(10, "")

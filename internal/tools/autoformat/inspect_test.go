@@ -34,7 +34,7 @@ func (m *machine) node() *joiningNode {
 }
 
 func TestJoinNeedsEvidence(t *testing.T) {
-	const static = "controller.quorum.voters=1@n1:9093,2@n2:9093,3@n3:9093"
+	const static = staticVoters
 	voters := func(ids ...int32) evidence.Value[*health.Quorum] {
 		q := &health.Quorum{}
 		for _, id := range ids {

@@ -66,6 +66,9 @@ func TestOnlyAMisplacedReplicaIsToBeMoved(t *testing.T) {
 			b.assign("a", metadata.UnassignedDirectory, 1, 2)
 			b.remove("d2")
 		}, lost},
+		{"leftover of a replica that was reported as lost", func(b *usedBroker) {
+			b.assign("a", metadata.LostDirectory, 1, 2)
+		}, lost},
 		{"leftover as the only sign of a run", func(b *usedBroker) {
 			b.remove(logName, "d2/b-0", "d1/"+highWatermarksName, "d2/"+highWatermarksName)
 			b.mkdir(logName)

@@ -2,6 +2,9 @@ package autoformat
 
 import (
 	"testing"
+	"testing/synctest"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
@@ -12,7 +15,7 @@ func TestLeaderMustRespondWhereTheServerWillLook(t *testing.T) {
 	const (
 		entry      = "n2:9093"
 		advertised = "new:9093"
-		waits      = "error.*waits for a response of the leader: "
+		waits      = waitsFor + "a response of the leader: "
 	)
 	dynamic := dynamicVoters(1, 2, 3)
 	for _, c := range []struct {
@@ -40,4 +43,21 @@ func TestLeaderMustRespondWhereTheServerWillLook(t *testing.T) {
 			m.expect(m.online(), c.want)
 		})
 	}
+}
+
+// Without that response, the broker cannot know that it will not reach the leader.
+func TestBrokerNeedsTheAdvertisedAddressOfAStaticLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t, "broker", "node.id=4", staticVoters, "controller.quorum.bootstrap.servers=")
+		l := m.startLeader()
+		l.voters = nil
+		m.startPeer("n3:9093", l.respond)
+		m.startPeer("n2:9093", func(q kmsg.Request) kmsg.Response {
+			if fetch, isFetch := q.(*kmsg.FetchRequest); isFetch && fetch.ClusterID == nil {
+				return nil
+			}
+			return l.respond(q)
+		})
+		m.expect(m.online(), waitsFor+"a response of the leader")
+	})
 }

@@ -27,7 +27,7 @@ func TestLoneVoterListens(t *testing.T) {
 		}
 	}
 	joiner := func(ctx context.Context, c *remote.Client) { c.Probe(ctx, rendezvous.Status{}, new("X")) }
-	const alone = "controller.quorum.bootstrap.servers=n1:9093"
+	const alone = onlyItself
 	for _, c := range []struct {
 		name     string
 		settings []string
@@ -72,6 +72,19 @@ func TestLoneVoterListens(t *testing.T) {
 	}
 }
 
+// The peer agrees at once, but the nodes of an old cluster need time to call.
+func TestStaticVotersListenBeforeTheyBootstrap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t, "controller", "controller.quorum.voters=1@n1:9093,2@n2:9093")
+		m.writeState(pendingName, proposal(2))
+		m.startWaitingPeer(rendezvous.Message{Status: rendezvous.Status{ClusterID: proposal(2).ClusterID()}})
+		o := m.online()
+		o.Timeout = listenTime - time.Second
+		m.expect(o, waitsFor+"3s without a request from an existing cluster")
+		m.expect(m.online(), "bootstrapped")
+	})
+}
+
 func TestAddressThatCannotBeBound(t *testing.T) {
 	m := newMachine(t, "controller")
 	m.expect(m.options(), "error\ncannot listen on n1:9093")
@@ -104,5 +117,22 @@ func TestUnresolvedPassword(t *testing.T) {
 
 		m.format()
 		m.expect(m.options(), "nothing$")
+	})
+}
+
+// The peers have no records, but the caller shows that the cluster has had a leader.
+func TestCallerRulesOutTheAdviceToBeginAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t, "controller", onlyItself+",n2:9093")
+		m.startLeader().LeaderView = raft.LeaderView{LeaderID: raft.None}
+		address := newPipeListener()
+		o := m.online()
+		o.Listen = address.listen
+		time.AfterFunc(time.Second, func() {
+			client := remote.NewClient("n1:9093", remote.Options{Dial: address.Dial})
+			defer client.Close()
+			client.SendRaft(t.Context(), &raft.FetchRequest{ClusterID: new("X"), Replica: raft.ReplicaKey{NodeID: 4}})
+		})
+		m.expect(o, waitsFor+"a leader.*disaster-recovery.md\nto wait longer")
 	})
 }

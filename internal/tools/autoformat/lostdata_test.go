@@ -4,13 +4,18 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
 	"github.com/google/uuid"
 
+	"kstorage/checkpoint"
 	"kstorage/features"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
@@ -221,6 +226,61 @@ func TestBrokerAsksTheLeaderUnlessItHasItsReplicas(t *testing.T) {
 			b.image = metadata.NewImage()
 			b.replay(&record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(features.LatestKafka)})
 		}, unknown + "its metadata log does not know its partition a-0"},
+		{"log that is hardly fetched again, beside replicas that were given up", func(b *usedBroker) {
+			neverRan(b)
+			b.image = imageAt(b.t, "4.4")
+			b.saveLog()
+			for _, suffix := range []string{"-delete", "-stray", "-future"} {
+				b.mkdir("d1/a-0." + strings.Repeat("0", 32) + suffix)
+			}
+		}, passes},
+		{"all but meta.properties deleted on each data disk", func(b *usedBroker) {
+			neverRan(b)
+			b.saveLog()
+		}, unknown + "it lacks"},
+		{"partition deleted, and its list is unreadable", func(b *usedBroker) {
+			b.remove("d2/b-0")
+			b.fail("ReadFile", "d2/"+highWatermarksName, syscall.EIO)
+		}, unknown + "it lacks b-0"},
+		{"partition deleted, and its list is forbidden", func(b *usedBroker) {
+			b.remove("d2/b-0")
+			b.fail("ReadFile", "d2/"+highWatermarksName, syscall.EACCES)
+		}, "error\ncannot read which partitions"},
+		{"partition deleted, and its list ends within a line", func(b *usedBroker) {
+			b.remove("d2/b-0")
+			b.write("d2/"+highWatermarksName, "0\n1\nb")
+		}, unknown + "it lacks b-0"},
+		{"an unreadable file may show a run", func(b *usedBroker) {
+			neverRan(b)
+			b.fail("Stat", "d2/"+logdir.CleanShutdownName, syscall.EIO)
+		}, unknown + ".* has no metadata log"},
+		{"failed disk whose replica was reported as lost", func(b *usedBroker) {
+			b.assign("b", metadata.LostDirectory, 1, 2)
+			b.remove("d2/b-0")
+			b.failD2()
+		}, passes},
+		{"added disk that fails", func(b *usedBroker) {
+			b.set("log.dirs=$/d1,$/d2,$/d3")
+			b.failFormatting("d3")
+		}, ioError},
+		{"dropped disk, beside a running server", func(b *usedBroker) {
+			b.dropD2()
+			b.fail("Lock", "d1/"+logdir.LockFile, disk.ErrLocked)
+		}, lost},
+		{"dropped disk, with a meta.properties of version 2", func(b *usedBroker) {
+			b.write("d1/meta.properties",
+				"version=2\nnode.id=1\ncluster.id="+testCluster+"\ndirectory.id="+kafkaid.String(b.ids[0]))
+			b.dropD2()
+		}, lost},
+		{"kstorage on an emptied disk", func(b *usedBroker) {
+			b.kstorage = true
+			b.remove("d2")
+		}, lost},
+		{"kstorage on an added disk, beside a running server", func(b *usedBroker) {
+			b.kstorage = true
+			b.set("log.dirs=$/d1,$/d2,$/d3")
+			b.fail("Lock", "d1/"+logdir.LockFile, disk.ErrLocked)
+		}, "error.*locked"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -354,4 +414,40 @@ func TestControllerWithAnUnreadableLogIsRefused(t *testing.T) {
 	m.remove("d1/__cluster_metadata-0")
 	m.write("d1/__cluster_metadata-0", "")
 	m.expect(m.options(), "error\ncannot read the metadata log of this controller")
+}
+
+// Such a controller has no log until its first start, so only other files show that it has lost one.
+func TestLoneControllerForAnOlderKafkaWithoutItsLog(t *testing.T) {
+	const lost = "error\nthis controller is formatted, but has lost its metadata log"
+	for name, c := range map[string]struct{ file, want string }{
+		"never ran":  {"notes.txt", "nothing"},
+		"a marker":   {logdir.MarkerName, lost},
+		"partitions": {"a-0/0.log", lost},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMachine(t, "controller", onlyItself)
+			m.server = releaseOf(t, "4.0")
+			m.format()
+			m.write("d1/"+c.file, "")
+			m.expect(m.options(), c.want)
+		})
+	}
+}
+
+// No release starts from a bootstrap.checkpoint at this level, so that file does not explain the missing log.
+func TestCopyOfTheZeroCheckpointIsNoLog(t *testing.T) {
+	m := newMachine(t, "controller")
+	m.format()
+	must(t, os.Rename(m.path(zeroCheckpoint), m.path("d1/"+checkpoint.BootstrapName)))
+	m.expect(m.options(), "error\nthis controller is formatted, but has lost its metadata log")
+}
+
+// The way out for its replicas would also let the node vote without its records.
+func TestCombinedNodeWithAnEmptyLogIsToldNotToVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newUsedBroker(t, "broker,controller")
+		b.remove(logName)
+		b.write(logName+"/00000000000000000000.log", "")
+		b.expect(b.online(), "error.*--accept-lost-replicas.*must not complete a majority")
+	})
 }

@@ -25,6 +25,7 @@ import (
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/internal/testing/nodetest"
 	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/installed"
 )
 
 const (
@@ -32,7 +33,13 @@ const (
 	otherCluster = "JcCiMHLbTZeovvRhVzqBxw"
 )
 
-const staticVoters = "controller.quorum.voters=1@n1:9093,2@n2:9093,3@n3:9093"
+// Settings.
+const (
+	staticVoters = "controller.quorum.voters=1@n1:9093,2@n2:9093,3@n3:9093"
+	onlyItself   = "controller.quorum.bootstrap.servers=n1:9093"
+	voterTwice   = "controller.quorum.voters=2@n3:9093,2@n2:9093"
+	migrating    = "zookeeper.metadata.migration.enable=true\nzookeeper.connect=zk:2181"
+)
 
 // machine is a host that reaches only the fakes of its test. Its settings write its directory as $.
 type machine struct {
@@ -41,6 +48,12 @@ type machine struct {
 	settings []string // a later one wins
 	root     fs.FS
 	server   *features.Release // --kafka-version, without which a bootstrap warns
+
+	// These are as in Options.
+	clusterID *string
+	installed *installed.Kafka
+	kstorage  bool
+	dryRun    bool
 
 	network nodetest.Network
 	peers   map[string]*nodetest.Fake // by address
@@ -93,6 +106,9 @@ func (m *machine) fail(method, name string, err error) {
 	disk.OS = crashdisk.WithFaults(healthy, crashdisk.Faults{method + " " + m.path(name): err})
 }
 
+// failFormatting makes the formatting of a directory fail, but not the plan for it.
+func (m *machine) failFormatting(dir string) { m.fail("SyncDir", dir, syscall.EIO) }
+
 // startPeer starts a fake at an address.
 func (m *machine) startPeer(address string, respond func(kmsg.Request) kmsg.Response) {
 	if m.peers == nil {
@@ -116,6 +132,7 @@ func (m *machine) options() Options {
 	o, err := format.ParseOptions(format.Input(in))
 	must(m.t, err)
 	o.Random = rand.Reader
+	o.ClusterID = m.clusterID
 	o.Server = m.server
 	o.LocalHostName = func() string { return "n1" }
 	return Options{
@@ -126,6 +143,10 @@ func (m *machine) options() Options {
 		Dial:    m.dial,
 		Listen:  func(string) (net.Listener, error) { return nil, syscall.EADDRNOTAVAIL },
 		Root:    m.root,
+
+		Installed: m.installed,
+		Kstorage:  m.kstorage,
+		DryRun:    m.dryRun,
 	}
 }
 
@@ -146,6 +167,17 @@ func (m *machine) format() {
 	plan, err := format.New(o)
 	must(m.t, err)
 	must(m.t, plan.Apply())
+}
+
+func releaseOf(t *testing.T, name string) *features.Release {
+	release, err := features.ParseRelease(name)
+	must(t, err)
+	return release
+}
+
+// install puts a release on the machine, which need not be the server's.
+func (m *machine) install(release string) {
+	m.installed = &installed.Kafka{Jar: "kafka.jar", Release: releaseOf(m.t, release)}
 }
 
 // textOf returns the error with its fix, or else the outcome with its warnings.

@@ -117,3 +117,22 @@ func TestControllersMeetWithAnotherMechanism(t *testing.T) {
 		})
 	}
 }
+
+// A bootstrap by hand beside an existing cluster would make a second one.
+func TestManualBootstrapIsOfferedOnlyForANewCluster(t *testing.T) {
+	m := meeting{obstacle: "only Kafka serves GSSAPI"}
+	for name, c := range map[string]struct {
+		joinOnly string
+		peer     error
+		want     bool
+	}{
+		"the peer is down":               {m.obstacle, wire.ErrRefused, true},
+		"the peer responds":              {m.obstacle, nil, false},
+		"the peer gets as far as TLS":    {m.obstacle, wire.ErrHandshake, false},
+		"the node has been in a cluster": {"it has old files", wire.ErrRefused, false},
+	} {
+		if got := m.offersBootstrap(c.joinOnly, []string{"n2"}, map[string]report{"n2": {err: c.peer}}); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}

@@ -40,6 +40,8 @@ func TestFormatsNothingOnAMissingVolume(t *testing.T) {
 		{name: "bind mount that is missing", fstab: "/srv $/vol none bind", want: refused},
 		{name: "bound to itself", fstab: "$/vol $/vol none bind", want: passes},
 		{name: "inner volume is missing", fstab: volume + "\n/dev/sdc $/vol/kafka xfs", mountinfo: mounted, want: refused},
+		{name: "inner volume is missing, and comes first", fstab: "/dev/sdc $/vol/kafka xfs\n" + volume,
+			mountinfo: mounted, want: refused},
 		{name: "container with its own volume", fstab: volume, want: passes,
 			mountinfo: "2 1 8:32 /volumes/1 $/vol/kafka rw - xfs /dev/sdc rw"},
 		{name: "sandbox of systemd", fstab: volume, want: refused,
@@ -65,6 +67,14 @@ func TestFormatsNothingOnAMissingVolume(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRelativePathOnAMissingVolume(t *testing.T) {
+	m := localController(t, "vol/kafka")
+	t.Chdir(m.path("vol"))
+	m.set("log.dirs=kafka")
+	m.setMounts("/dev/sdb $/vol ext4", "")
+	m.expect(m.options(), "error\nthe volume of kafka is not mounted")
 }
 
 func TestFormattedDirectoryOnAMissingVolume(t *testing.T) {
@@ -127,8 +137,9 @@ func localController(t *testing.T, dir string) *machine {
 
 // setMounts gives the machine an fstab, and these mounts beside its root.
 func (m *machine) setMounts(fstab, mountinfo string) {
+	escaped := strings.ReplaceAll(m.dir, " ", `\040`)
 	file := func(text string) *fstest.MapFile {
-		return &fstest.MapFile{Data: []byte(strings.ReplaceAll(text, "$", m.dir))}
+		return &fstest.MapFile{Data: []byte(strings.ReplaceAll(text, "$", escaped))}
 	}
 	m.root = fstest.MapFS{
 		"etc/fstab":           file(fstab),

@@ -3,6 +3,7 @@ package autoformat
 import (
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -44,6 +45,7 @@ func TestCopyIsComparedByItsSegments(t *testing.T) {
 			b := newUsedBroker(t, "broker")
 			b.writeSegments("d1/a-0", original)
 			b.writeSegments("d2/a-0", c.copied)
+			b.write("d2/a-0/partition.metadata", "") // it must not pass for a newer segment
 			b.reserveD1()
 			b.expect(b.options(), c.want)
 		})
@@ -60,4 +62,34 @@ func TestAllPartialCopiesAreInOneError(t *testing.T) {
 	b.reserveD1()
 	b.expect(b.options(), `error\n[^\n]*/d2/a-0 has 3 of [^\n]*/d2/e-0 lacks [^\n]*\n`+
 		`[^\n]*: [^\n]*/d2/a-0[^\n]*/d2/e-0'?$`)
+}
+
+func TestUnreadableCopyIsNotComplete(t *testing.T) {
+	for path, method := range map[string]string{"d1/a-0": "ReadDir", "d2/a-0": "ReadDir", "d1/a-0/0.log": "Stat"} {
+		t.Run(path, func(t *testing.T) {
+			b := newUsedBroker(t, "broker")
+			b.write("d1/a-0/0.log", "records")
+			b.write("d2/a-0/0.log", "records")
+			b.reserveD1()
+			b.fail(method, path, syscall.EIO)
+			b.expect(b.options(), "error\ncannot read a partition that was copied.*"+path)
+		})
+	}
+}
+
+// The refusal would tell the operator to move the replica with the newest records out of log.dirs.
+func TestCopyInUseIsNotCompared(t *testing.T) {
+	for name, use := range map[string]func(*usedBroker){
+		"the broker has run without the old directory": func(b *usedBroker) { b.register(b.ids[1]) },
+		"the replica is assigned to the new directory": func(b *usedBroker) { b.assign("a", b.ids[1], 1, 2) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newUsedBroker(t, "broker")
+			b.writeSegments("d1/a-0", sizes{0: 7})
+			b.writeSegments("d2/a-0", sizes{0: 3})
+			use(b)
+			b.reserveD1()
+			b.expect(b.options(), "nothing")
+		})
+	}
 }

@@ -66,3 +66,34 @@ func TestChoiceOfEarlierKstorage(t *testing.T) {
 		}
 	}
 }
+
+// A voter whose server cannot read the first records never votes. Node 2 has the same proposal as this node.
+func TestNewClusterSuitsItsOldestServer(t *testing.T) {
+	for name, c := range map[string]struct{ given, installed, offered, proposed, want string }{
+		"an installed release":                    {installed: "4.0", want: "4.0"},
+		"the offer of a peer":                     {installed: "4.2", offered: "4.0", want: "4.0"},
+		"an offer to a node without a release":    {offered: "4.0", want: "4.0"},
+		"an offer to a node in Kafka's directory": {given: "4.2", installed: "4.2", offered: "4.0", want: "4.0"},
+		"an interrupted proposal":                 {proposed: "4.0", want: "4.0"},
+		"a proposal that is too new":              {installed: "4.0", proposed: "4.2", want: "4.0"},
+		"--kafka-version overrules a proposal":    {given: "4.2", proposed: "4.0", want: "4.2"},
+	} {
+		runOnFakeTime(t, name, func(t *testing.T) {
+			m := newMachine(t, "controller", onlyItself+",n2:9093")
+			if c.given != "" {
+				m.server = releaseOf(t, c.given)
+			}
+			if c.installed != "" {
+				m.install(c.installed)
+				m.installed.BesideProgram = c.given != ""
+			}
+			state := proposal(2)
+			state.Release = c.proposed
+			m.writeState(pendingName, state)
+			m.startWaitingPeer(rendezvous.Message{Status: rendezvous.Status{ClusterID: state.ClusterID()}, Offer: c.offered})
+			r, err := Run(t.Context(), m.online())
+			must(t, err)
+			matches(t, r.Plan.MetadataVersion.Release(), c.want)
+		})
+	}
+}

@@ -130,6 +130,19 @@ func TestFormattedBrokerUnderANewerKafka(t *testing.T) {
 			b.remove("d2/b-0")
 			b.mkdir("d2/b-0.retry-0.0123abcd-delete")
 		}, `error.*it lacks b-0` + upgrade},
+		{"field of a partition, added disk", newerChange, addDisk, changed},
+		{"field of a partition, deleted replica beside its future copy", newerChange, func(b *usedBroker) {
+			must(b.t, os.Rename(b.path("d2/b-0"), b.path("d2/b-0.0123abcd-future")))
+		}, `error.*it lacks b-0` + upgrade},
+		{"field of a partition, deleted replica beside a file that ends in -delete", newerChange, func(b *usedBroker) {
+			b.remove("d2/b-0")
+			b.write("d2/do-not-delete", "")
+		}, `error.*it lacks b-0` + upgrade},
+		{"field of a partition, deleted replica that the log lacks, after a failed start", newerChange, func(b *usedBroker) {
+			l := timeline{usedBroker: b}
+			l.writeAt(9, "d2/"+highWatermarksName, "0\n2\nb 0 7\nc 0 7\n")
+			l.failToStart(10)
+		}, `error.*it lacks c-0` + upgrade},
 
 		{"field of a broker", newerBroker, restart, misses},
 		{"field of a broker, dropped disk", newerBroker, (*usedBroker).dropD2, lost},

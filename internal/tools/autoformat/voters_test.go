@@ -111,3 +111,26 @@ func TestFixForOtherVotersNamesLostReplicas(t *testing.T) {
 	matches(t, fix(), "start these voters\nbefore this broker starts, give b-0 another leader.*kstorage elect.*"+
 		"\nonly if .*--accept-lost-replicas$")
 }
+
+// Only the sole voter may forget its vote without a condition.
+func TestCorruptVoteOfAVoterThatMayHaveOthers(t *testing.T) {
+	const careful = "error.*a second vote could elect two leaders"
+	for name, c := range map[string]struct {
+		list   string
+		voters []raft.NodeID
+		want   string
+	}{
+		"alone":              {onlyItself, []raft.NodeID{1}, "error.*so delete this one"},
+		"others in the log":  {onlyItself, []raft.NodeID{1, 2}, careful},
+		"others in the list": {onlyItself + ",n2:9093", []raft.NodeID{1}, careful},
+	} {
+		runOnFakeTime(t, name, func(t *testing.T) {
+			b := newUsedBroker(t, "broker,controller")
+			b.set(c.list)
+			b.saveVoters(c.voters)
+			b.appendToLog(noOp)
+			b.zero(quorumState)
+			b.expect(b.options(), c.want)
+		})
+	}
+}

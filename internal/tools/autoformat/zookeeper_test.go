@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"kstorage/features"
+	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
@@ -43,5 +44,34 @@ func TestAdviceForRollback(t *testing.T) {
 		if strings.Contains(fix, storedlog.FixRollback) != c.advises {
 			t.Errorf("%s: %s", c.name, fix)
 		}
+	}
+}
+
+// runUnderZooKeeper leaves the files of such a broker in d1, with one more line in meta.properties.
+func (m *machine) runUnderZooKeeper(line string) {
+	m.write("d1/meta.properties", "version=0\nbroker.id=1\ncluster.id="+testCluster+"\n"+line)
+	m.mkdir("d1/a-0")
+}
+
+// Under KRaft, a broker gives up the partitions that the controllers do not know.
+func TestZooKeeperBrokerNeedsAClusterThatKnowsIt(t *testing.T) {
+	migrated := "directory.id=" + kafkaid.String(diskOf(1))
+	for name, c := range map[string]struct {
+		line       string
+		registered int32
+		want       string
+	}{
+		"never migrated": {"", 1, "error\nthis broker was never migrated"},
+		"rolled back":    {migrated, 4, waitsFor + "a cluster that knows broker 1"},
+		"a lost log":     {migrated, 1, "nothing"},
+	} {
+		runOnFakeTime(t, name, func(t *testing.T) {
+			m := newMachine(t, "broker")
+			m.runUnderZooKeeper(c.line)
+			l := m.startLeader()
+			l.image = imageAt(t, "3.9")
+			must(t, l.image.Replay(&record.RegisterBroker{BrokerID: c.registered, Fenced: true}, 1))
+			m.expect(m.online(), c.want)
+		})
 	}
 }
