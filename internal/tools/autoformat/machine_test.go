@@ -33,11 +33,11 @@ const (
 	otherCluster = "JcCiMHLbTZeovvRhVzqBxw"
 )
 
-// Settings.
+// These lines change the configuration of a machine.
 const (
 	staticVoters = "controller.quorum.voters=1@n1:9093,2@n2:9093,3@n3:9093"
 	onlyItself   = "controller.quorum.bootstrap.servers=n1:9093"
-	voterTwice   = "controller.quorum.voters=2@n3:9093,2@n2:9093"
+	voterTwice   = "controller.quorum.voters=2@n3:9093,2@n2:9093" // the second entry hides the first
 	migrating    = "zookeeper.metadata.migration.enable=true\nzookeeper.connect=zk:2181"
 )
 
@@ -59,6 +59,14 @@ type machine struct {
 	peers   map[string]*nodetest.Fake // by address
 }
 
+// tempDir replaces t.TempDir, which keeps the commas of a test's name. They would split log.dirs.
+func tempDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("", "auto")
+	must(t, err)
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return realPath(dir)
+}
+
 // newMachine returns node 1, with the log directory d1.
 func newMachine(t *testing.T, roles string, settings ...string) *machine {
 	var listeners []string
@@ -68,10 +76,7 @@ func newMachine(t *testing.T, roles string, settings ...string) *machine {
 	if strings.Contains(roles, "controller") {
 		listeners = append(listeners, "C://n1:9093")
 	}
-	dir, err := os.MkdirTemp("", "auto") // t.TempDir keeps the commas of a test's name, which would split log.dirs
-	must(t, err)
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return &machine{t: t, dir: realPath(dir), root: fstest.MapFS{}, settings: append([]string{
+	return &machine{t: t, dir: tempDir(t), root: fstest.MapFS{}, settings: append([]string{
 		"process.roles=" + roles, "node.id=1", "listeners=" + strings.Join(listeners, ","), "controller.listener.names=C",
 		"controller.quorum.bootstrap.servers=n1:9093,n2:9093,n3:9093", "log.dirs=$/d1",
 	}, settings...)}

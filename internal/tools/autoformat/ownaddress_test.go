@@ -24,7 +24,7 @@ import (
 func debianHost(t *testing.T, settings string) Options {
 	in := config.Input{File: "F", Content: []byte("process.roles=broker,controller\nnode.id=1\n" +
 		"controller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n" +
-		"log.dirs=" + t.TempDir() + "\n" + strings.ReplaceAll(settings, " ", "\n"))}
+		"log.dirs=" + tempDir(t) + "\n" + strings.ReplaceAll(settings, " ", "\n"))}
 	conf, confErr := config.Parse(in, nil)
 	o, err := format.ParseOptions(format.Input(in))
 	if err := errors.Join(confErr, err); err != nil {
