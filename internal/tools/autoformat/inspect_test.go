@@ -34,7 +34,6 @@ func (m *machine) node() *joiningNode {
 }
 
 func TestJoinNeedsEvidence(t *testing.T) {
-	const static = staticVoters
 	voters := func(ids ...int32) evidence.Value[*health.Quorum] {
 		q := &health.Quorum{}
 		for _, id := range ids {
@@ -52,16 +51,18 @@ func TestJoinNeedsEvidence(t *testing.T) {
 		{name: "id in use", view: clusterView{idInUse: evidence.Yes()}, want: "the other node 1 to stop"},
 		{name: "unfinished watch", want: "the old node 1 to stay silent"},
 		{name: "no permission", view: clusterView{denied: true}},
-		{name: "static", list: static, view: clusterView{idInUse: free, quorum: all, behind: none}},
-		{name: "static, no permission", list: static, view: clusterView{denied: true}, want: "the leader's list.*DESCRIBE"},
-		{name: "static, not watched", list: static, view: clusterView{idInUse: free, quorum: all}, want: "the other voters"},
-		{name: "static, a voter lags", list: static,
+		{name: "static", list: staticVoters, view: clusterView{idInUse: free, quorum: all, behind: none}},
+		{name: "static, no permission", list: staticVoters, view: clusterView{denied: true},
+			want: "the leader's list.*DESCRIBE"},
+		{name: "static, not watched", list: staticVoters, view: clusterView{idInUse: free, quorum: all},
+			want: "the other voters"},
+		{name: "static, a voter lags", list: staticVoters,
 			view: clusterView{idInUse: free, quorum: all, behind: evidence.Of([]int32{3})},
 			want: `voter 3 to catch up.*kstorage format --config F --cluster-id`},
-		{name: "static, the leader lacks this node", list: static,
+		{name: "static, the leader lacks this node", list: staticVoters,
 			view: clusterView{idInUse: free, quorum: voters(2), behind: none},
 			want: `a leader with the same voters: .* has 1,2,3, but the leader at n2:9093 has 2`},
-		{name: "static, the leader lacks another node", list: static,
+		{name: "static, the leader lacks another node", list: staticVoters,
 			view: clusterView{idInUse: free, quorum: voters(1, 2), behind: none}, want: "a leader with the same voters"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

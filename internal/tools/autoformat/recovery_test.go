@@ -1,6 +1,7 @@
 package autoformat
 
 import (
+	"fmt"
 	"testing"
 
 	"kstorage/internal/tools/rendezvous"
@@ -11,9 +12,9 @@ func TestFindEmptyVoter(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		start func(*machine)
-		want  string // the reason; an empty voter has none
+		want  string
 	}{
-		{"empty", func(m *machine) { m.startWaitingPeer(rendezvous.Message{}) }, "$"},
+		{"empty", func(m *machine) { m.startWaitingPeer(rendezvous.Message{}) }, "voter 2 is empty"},
 		{"silent", func(*machine) {}, ".*connection refused"},
 		{"running", func(m *machine) { m.startLeader() }, "a controller runs"},
 		{"formatted", func(m *machine) {
@@ -27,7 +28,12 @@ func TestFindEmptyVoter(t *testing.T) {
 		runOnFakeTime(t, c.name, func(t *testing.T) {
 			m := newMachine(t, "controller")
 			c.start(m)
-			matches(t, NewProber(m.options().Config).FindEmptyVoter(t.Context(), m.dial, "n2:9093").Reason(), c.want)
+			found := NewProber(m.options().Config).FindEmptyVoter(t.Context(), m.dial, "n2:9093")
+			got := found.Reason()
+			if voter, isEmpty := found.Get(); isEmpty {
+				got = fmt.Sprintf("voter %d is empty", voter.NodeID)
+			}
+			matches(t, got, c.want)
 		})
 	}
 }

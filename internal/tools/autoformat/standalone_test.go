@@ -1,8 +1,6 @@
 package autoformat
 
-import (
-	"testing"
-)
+import "testing"
 
 func TestStandaloneFormatsOnlyANewLoneController(t *testing.T) {
 	for _, c := range []struct {
