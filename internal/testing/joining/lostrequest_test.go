@@ -82,6 +82,9 @@ func TestStallDoesNotHideAFollower(t *testing.T) {
 			if joined != joins {
 				t.Errorf("after a stall of %v, joined is %t, want %t: %s", stall, joined, joins, text)
 			}
+			if !joined && !strings.Contains(text, c.message) {
+				t.Errorf("after a stall of %v, got %q, want %q", stall, text, c.message)
+			}
 		})
 	}
 }
