@@ -40,13 +40,14 @@ func runController(root fstest.MapFS, command string, logDirs ...string) (exit i
 func TestUnmountedVolume(t *testing.T) {
 	for _, command := range []string{
 		"format --auto", "format --cluster-id-from-quorum", "start --auto", "start --auto --dry-run", "recover --dry-run",
-		"start --standalone --dry-run", "start --standalone",
+		"start --standalone --dry-run",
+		"start --standalone --request-log /", // that log cannot be opened, so no node starts even without the guard
 	} {
 		point := t.TempDir()
 		dir := filepath.Join(point, "log")
 		exit, output := runController(withUnmountedVolume(point), command, dir)
 		if exit != 1 || !strings.Contains(output, "the volume of "+dir+" is not mounted") {
-			t.Fatalf("%s: exit code %d:\n%s", command, exit, output)
+			t.Errorf("%s: want a refusal because of the volume, got exit code %d:\n%s", command, exit, output)
 		}
 		if _, err := os.Stat(dir); err == nil {
 			t.Errorf("%s has created %s", command, dir)
