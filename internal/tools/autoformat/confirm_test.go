@@ -47,3 +47,26 @@ func TestOnlyAControllerWithTheIDConfirmsIt(t *testing.T) {
 		})
 	}
 }
+
+// Only responses confirm an id. The probe with the id "" is the one that the controller must refuse.
+func TestLostProbeConfirmsNoID(t *testing.T) {
+	for name, lost := range map[string]string{"the first probe": testCluster, "the second probe": ""} {
+		runOnFakeTime(t, name, func(t *testing.T) {
+			m := newMachine(t, "controller")
+			l := m.startLeader()
+			m.startPeer("n3:9093", func(q kmsg.Request) kmsg.Response {
+				if fetch, isFetch := q.(*kmsg.FetchRequest); isFetch && *fetch.ClusterID == lost {
+					return nil
+				}
+				return l.respond(q)
+			})
+			for address, want := range map[string]bool{"n2:9093": true, "n3:9093": false} {
+				c := remote.NewClient(address, remote.Options{Dial: m.dial})
+				defer c.Close()
+				if got := confirms(t.Context(), c, rendezvous.Status{}, testCluster); got != want {
+					t.Errorf("%s confirms the id: %t, want %t", address, got, want)
+				}
+			}
+		})
+	}
+}

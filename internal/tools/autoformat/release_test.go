@@ -97,3 +97,30 @@ func TestNewClusterSuitsItsOldestServer(t *testing.T) {
 		})
 	}
 }
+
+// The node has --release-version 4.2, which Kafka 4.0 does not support. Node 2 has the same proposal as this node.
+func TestReleaseThatDoesNotFitTheOptionsIsNotTaken(t *testing.T) {
+	for name, c := range map[string]struct {
+		installed string
+		peer      rendezvous.Message
+		want      string
+	}{
+		"it is installed":  {"4.0", rendezvous.Message{}, "bootstrapped\nkafka.jar is ignored"},
+		"a peer offers it": {"4.2", rendezvous.Message{Offer: "4.0"}, "bootstrapped"},
+		"a peer requires it": {"4.2", rendezvous.Message{Settings: rendezvous.Settings{releaseSetting: "4.0"}},
+			"error\nthe initial voters disagree on " + releaseSetting},
+	} {
+		runOnFakeTime(t, name, func(t *testing.T) {
+			m := newMachine(t, "controller", onlyItself+",n2:9093")
+			m.install(c.installed)
+			m.writeState(pendingName, proposal(2))
+			c.peer.ClusterID = proposal(2).ClusterID()
+			m.startWaitingPeer(c.peer)
+			level, err := features.ParseVersion("4.2", false)
+			must(t, err)
+			o := m.online()
+			o.Format.Release = level
+			m.expect(o, c.want)
+		})
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -131,6 +132,19 @@ func TestCorruptVoteOfAVoterThatMayHaveOthers(t *testing.T) {
 			b.appendToLog(noOp)
 			b.zero(quorumState)
 			b.expect(b.options(), c.want)
+		})
+	}
+}
+
+// The segment may add voters, so the node must not pass for the only voter of its snapshot.
+func TestVotersOfAnUnreadableLogAreUnknown(t *testing.T) {
+	for method, path := range map[string]string{"ReadDir": logName, "Open": segment} {
+		t.Run(method, func(t *testing.T) {
+			b := newUsedBroker(t, "broker,controller")
+			b.saveVoters([]raft.NodeID{1})
+			b.appendToLog(noOp)
+			b.fail(method, path, syscall.EIO)
+			matches(t, readVoters(b.path("m")).Reason(), ".*input/output error")
 		})
 	}
 }
