@@ -73,6 +73,31 @@ func TestChangeIsJudgedByVoterSet(t *testing.T) {
 	}
 }
 
+// The first description has the change below offset 5. A new leader may have appended it again, at a later offset.
+func TestCommitIsJudgedByTheLogOfTheCurrentLeader(t *testing.T) {
+	for laterEpoch, want := range map[int32]bool{0: true, 1: false} {
+		synctest.Test(t, func(t *testing.T) {
+			later := quorumOf(1, 0)
+			p := &later.Topics[0].Partitions[0]
+			p.LeaderEpoch = laterEpoch
+			p.HighWatermark = 5
+			p.CurrentVoters[0].LogEndOffset = 9
+			next := quorumOf(1, 0)
+			k := newTalk(t, network{"c1:1": speaks(t, quorumAPIs, func(q kmsg.Request) (kmsg.Response, error) {
+				if q.Key() == int16(kmsg.DescribeCluster) {
+					return clusterOf(1), nil
+				}
+				r := next
+				next = later
+				return r, nil
+			})}, "c1:1", true)
+			if got := k.Voters().isCommitted(t.Context(), lacksVoter(2, uuid.UUID{2})); got != want {
+				t.Errorf("in epoch %d, committed is %t, want %t", laterEpoch, got, want)
+			}
+		})
+	}
+}
+
 func TestRepeatedUnregistrationIsNoRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		codes := []*kerr.Error{kerr.NotController, kerr.ControllerIDNotRegistered, kerr.ControllerIDNotRegistered}
