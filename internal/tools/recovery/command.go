@@ -88,6 +88,9 @@ func (c *Command) Run(ctx context.Context) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := requireOwnDirectories(dirs, c.Config); err != nil {
+		return nil, err
+	}
 	o := NewOptions(c.Config, controller.Voter())
 	o.ClusterIDs = []string{controller.ClusterID}
 	dir, err := Lock(o.Directory)
@@ -100,6 +103,20 @@ func (c *Command) Run(ctx context.Context) (*Result, error) {
 		paths = slices.Concat([]string{o.Directory}, c.From)
 	}
 	return c.run(ctx, dir, o, paths)
+}
+
+// requireOwnDirectories refuses directories on which the node would not start. The partitions on another node's disk
+// would count as this node's replicas.
+func requireOwnDirectories(dirs metaprops.Ensemble, conf *config.Config) error {
+	err := dirs.Verify(metaprops.Expect{NodeID: conf.NodeID, NodeIDFrom: conf.Source("node.id")})
+	if err == nil {
+		return nil
+	}
+	return &problem.Problem{
+		What: err.Error(),
+		Fix:  "check node.id, and mount only this node's own disks at its log directories",
+		Err:  err,
+	}
 }
 
 // runEmpty recovers a controller that is not formatted.

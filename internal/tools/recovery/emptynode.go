@@ -36,7 +36,7 @@ type emptyNode struct {
 // readEmptyNode checks the directories of a node, and generates ids for the empty ones. It writes nothing.
 func readEmptyNode(fsys disk.FS, conf *config.Config, random io.Reader) (*emptyNode, error) {
 	n := &emptyNode{nodeID: conf.NodeID, dirs: metaprops.Load(conf.LogDirs, conf.MetadataLogDir, fsys)}
-	if err := n.dirs.Verify(metaprops.Expect{NodeID: conf.NodeID, NodeIDFrom: conf.Source("node.id")}); err != nil {
+	if err := requireOwnDirectories(n.dirs, conf); err != nil {
 		return nil, err
 	}
 	if _, err := n.leftovers(fsys); err != nil {

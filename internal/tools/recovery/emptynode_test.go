@@ -148,7 +148,11 @@ func TestDataDirectoryOfAnotherNode(t *testing.T) {
 		must(t, os.RemoveAll(filepath.Join(data, checkpoint.MetadataDir)))
 		c := n.confirmed("log.dirs=" + filepath.Join(n.root, "n1") + "," + data)
 		if _, err := c.Run(t.Context()); !errors.As(err, new(*metaprops.NodeIDError)) {
-			t.Errorf("got %v, want a NodeIDError", err)
+			t.Errorf("an empty node: got %v, want a NodeIDError", err)
+		}
+		n.store(bootstrapped(t), 1)
+		if _, err := c.Run(t.Context()); !errors.As(err, new(*metaprops.NodeIDError)) {
+			t.Errorf("a formatted node: got %v, want a NodeIDError", err)
 		}
 	})
 }
