@@ -58,6 +58,8 @@ func TestVotersThatShareAnAddress(t *testing.T) {
 			}
 			q.status(t, "2m").require(t, 0, "Healthy")
 			q.run(t, lab.kfeatures, makeDynamicArguments...).require(t, 0, "kraft.version was upgraded to 1")
+			// Kafka's leader may store the former address of a voter that has just restarted, until that voter updates it.
+			q.status(t, "2m").require(t, 0, "Healthy")
 			killServers(q.servers...)
 			q.start(t)
 			requireYes(t, q.status(t, "2m"))
