@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,11 +18,14 @@ import (
 
 // responding returns a node that has a fixed response to one kind of request, and leaves the others to node.
 func responding(node server, response kmsg.Response) server {
+	var lock sync.Mutex // all connections share the response
 	return func(frame []byte) []byte {
 		header, _, err := wire.DecodeRequestHeader(frame)
 		if err != nil || header.Key != response.Key() {
 			return node(frame)
 		}
+		lock.Lock()
+		defer lock.Unlock()
 		response.SetVersion(header.Version)
 		return wire.AppendResponse(nil, response, header.CorrelationID)[4:]
 	}
