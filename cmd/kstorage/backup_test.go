@@ -3,60 +3,102 @@ package main
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/tier"
 	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/remote"
 )
+
+// This is the quick tier's failover of real processes. Each leader commits one quota.
+func TestBackupAfterFailover(t *testing.T) {
+	t.Parallel()
+	quorum := startThreeVoters(t)
+	must(t, quorum.Commit(quotasFor("before")))
+	crashLeader(t, quorum)
+	must(t, quorum.Commit(quotasFor("after")))
+	checkBackupOf(t, quorum, 2, nil)
+}
 
 // The leader is killed after the first chunk of its snapshot. The last quota is in the log only.
 func TestBackupSurvivesFailover(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	quorum := cluster.NewQuorum(t.TempDir(), 3, "metadata.log.max.record.bytes.between.snapshots=2000000")
+	quorum := startThreeVoters(t, "metadata.log.max.record.bytes.between.snapshots=1100000")
+	var users []string
+	for i := range 40 { // 1.2 MB, and a chunk has 1 MiB
+		users = append(users, fmt.Sprintf("%030000d", i))
+	}
+	must(t, quorum.Commit(quotasFor(users...)))
+	for _, n := range quorum {
+		must(t, n.Await(regexp.MustCompile("Snapshot written")))
+	}
+	must(t, quorum.Commit(quotasFor("last")))
+
+	killed := false
+	checkBackupOf(t, quorum, len(users)+1, func(part string, done, total int64) {
+		if part == remote.SnapshotPart && done < total && !killed {
+			crashLeader(t, quorum)
+			killed = true
+		}
+	})
+	if !killed {
+		t.Error("the backup has fetched no snapshot of several chunks")
+	}
+}
+
+// startThreeVoters returns a quorum that keeps its leader on a busy machine. A failover after a crash needs no timeout.
+func startThreeVoters(t *testing.T, settings ...string) cluster.Quorum {
+	t.Helper()
+	settings = append(settings, "controller.quorum.fetch.timeout.ms=60000", "controller.quorum.request.timeout.ms=60000")
+	quorum := cluster.NewQuorum(t.TempDir(), 3, settings...)
 	must(t, quorum.Format(program, "-t", cluster.ID, "-r", "4.4-KIP1262"))
 	cluster.KillAfter(t, quorum...)
 	for _, n := range quorum {
 		must(t, n.Start(program))
 	}
-	const quotas = 100
-	must(t, cluster.Ask(quorum.Addresses(), largeQuotas(quotas-1), cluster.Accepted))
-	for _, n := range quorum {
-		must(t, n.Await(regexp.MustCompile("Snapshot written")))
-	}
-	must(t, cluster.Ask(quorum.Addresses(), largeQuotas(quotas), cluster.Accepted))
+	// A voter whose log is still empty would fetch the leader's snapshot, and write none of its own.
+	must(t, cluster.AwaitControllers(quorum.Addresses(), 1, 2, 3))
+	return quorum
+}
 
+func crashLeader(t *testing.T, quorum cluster.Quorum) {
+	t.Helper()
+	leader, err := quorum.AwaitActive(-1)
+	must(t, err)
+	must(t, quorum[leader].Crash())
+}
+
+// checkBackupOf takes a backup, which must have all voters and this number of quotas.
+func checkBackupOf(t *testing.T, quorum cluster.Quorum, quotas int, progress remote.Progress) {
+	t.Helper()
+	settings := client.DefaultSettings()
+	settings.Timeout = cluster.Timeout
+	settings.RequestTimeout = cluster.Timeout
+	settings.ConnectTimeout = cluster.Timeout
 	c := client.NewCluster(client.Options{
-		Bootstrap: quorum.Addresses(), Controllers: true, Settings: client.DefaultSettings(), FullTimeout: true,
+		Bootstrap: quorum.Addresses(), Controllers: true, Settings: settings, FullTimeout: true,
 		OnWait: func(text string) { t.Log(text) },
 	})
 	defer c.Close()
-	killed := false
-	b, err := c.Log().Backup(t.Context(), func(part string, done, total int64) {
-		if part == "snapshot" && done < total && !killed {
-			leader, err := quorum.AwaitActive(-1)
-			must(t, err)
-			must(t, quorum[leader].Crash())
-			killed = true
-		}
-	})
+	b, err := c.Log().Backup(t.Context(), progress)
 	must(t, err)
-	found := 0
-	for range b.Image.Quotas() {
-		found++
-	}
-	if !killed || found != quotas || len(b.Header.Voters) != 3 {
-		t.Errorf("killed: %t; the backup has %d quotas and the header %+v", killed, found, b.Header)
+	found := len(slices.Collect(b.Image.Quotas()))
+	if found != quotas || len(b.Header.Voters) != len(quorum) {
+		t.Errorf("the backup has %d of %d quotas, and the header %+v", found, quotas, b.Header)
 	}
 }
 
-// largeQuotas sets quotas for users with names of 30 kB.
-func largeQuotas(count int) kmsg.Request {
+// quotasFor returns a request that sets one quota for each user.
+func quotasFor(users ...string) kmsg.Request {
 	q := kmsg.NewPtrAlterClientQuotasRequest()
-	for i := range count {
+	for _, user := range users {
 		q.Entries = append(q.Entries, kmsg.AlterClientQuotasRequestEntry{
-			Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: new(fmt.Sprintf("%030000d", i))}},
+			Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: &user}},
 			Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1024}},
 		})
 	}

@@ -64,6 +64,30 @@ func Ask(addresses []string, q kmsg.Request, done func(kmsg.Response) (bool, err
 	return cmp.Or(err, result)
 }
 
+// Commit sends a change to the active controller, which must accept it. Unlike Ask, it never abandons a request whose
+// response is late, because a busy machine would be as late with the next one. So no controller may be frozen.
+func (q Quorum) Commit(change kmsg.Request) (result error) {
+	err := Poll(Interval, func(ctx context.Context) error {
+		active, err := q.AwaitActive(-1)
+		if err != nil {
+			return err
+		}
+		c := wire.NewClient(q[active].Address, wire.Self{ClientID: "test"}, nil)
+		defer c.Close()
+		r, err := c.Do(ctx, change)
+		if err != nil {
+			return err
+		}
+		final, err := Accepted(r)
+		if !final {
+			return err
+		}
+		result = err
+		return nil
+	})
+	return cmp.Or(err, result)
+}
+
 // DescribeQuorum returns the state of the quorum. It fails if the client's node is not the leader.
 func DescribeQuorum(ctx context.Context, c *wire.Client) (*kmsg.DescribeQuorumResponseTopicPartition, error) {
 	r, err := c.Do(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{
