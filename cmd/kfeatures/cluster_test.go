@@ -19,6 +19,7 @@ import (
 	"kstorage/internal/cli"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/tier"
 )
 
 // quorum is three controllers, one of them active. group.version is at level 1 until an update.
@@ -297,6 +298,7 @@ func TestJSON(t *testing.T) {
 
 // A wrong address is reported within seconds, not after the timeout of a minute, and named.
 func TestAddresses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	q := startQuorum(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0")

@@ -17,6 +17,7 @@ import (
 	"kstorage/internal/cli"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/tier"
 )
 
 // formatDynamic is format for a dynamic quorum.
@@ -50,6 +51,7 @@ func (q *realQuorum) withWaits(command string) outcome {
 }
 
 func TestWaitsCoverAllVoters(t *testing.T) {
+	tier.Long(t)
 	const (
 		delay       = 12 * time.Second // of the late voter; more than a command waits without being asked to
 		timeout     = 20 * time.Second

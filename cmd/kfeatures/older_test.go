@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/tier"
 )
 
 func startOlderBroker(t *testing.T, known map[string][3]int16) string {
@@ -73,6 +74,7 @@ func TestOlderReleases(t *testing.T) {
 }
 
 func TestNewLeaderThatStaysStaticFails(t *testing.T) {
+	tier.Long(t)
 	t.Parallel() // it waits for the voters to change
 	kafka41 := startOlderBroker(t, map[string][3]int16{"metadata.version": {7, 27, 25}, "kraft.version": {0, 1, 0},
 		"group.version": {0, 1, 1}, "transaction.version": {0, 2, 2}, "eligible.leader.replicas.version": {0, 1, 1}})

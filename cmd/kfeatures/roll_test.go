@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/cli"
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/tier"
 	"kstorage/internal/tools/remote"
 )
 
@@ -47,6 +48,7 @@ func (q *realQuorum) register(id int32, release string) {
 
 // The last voter of a roll has its old registration until it runs again.
 func TestUpgradeWaitsForRestartingVoter(t *testing.T) {
+	tier.Long(t)
 	const (
 		delay   = 25 * time.Second // of voter 3
 		timeout = time.Minute

@@ -19,6 +19,7 @@ import (
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/memnet"
+	"kstorage/internal/testing/tier"
 )
 
 // securedController is a controller that runs in the test's process, on a network in memory.
@@ -149,6 +150,7 @@ var quorumExamples = []string{
 }
 
 func TestSecuredQuorums(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	verdicts, cases := kafkaVerdicts(t), securityCases()
 	for _, name := range quorumExamples {

@@ -15,6 +15,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/shipped"
+	"kstorage/internal/testing/tier"
 	"kstorage/internal/tools/autoformat"
 	"kstorage/internal/tools/installed"
 )
@@ -121,6 +122,7 @@ func servers() (all []server) {
 }
 
 func TestVerdicts(t *testing.T) {
+	tier.Long(t)
 	for name, c := range setUps() {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
