@@ -250,6 +250,20 @@ func TestInitialVotersMustAgree(t *testing.T) {
 	}
 }
 
+// The files have the same addresses and the same ids, and each is right about its own node.
+func TestStaticVotersMustAgreeOnTheirIDs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peer := newMachine(t, "controller", staticVoters, "node.id=2", "listeners=C://n2:9093")
+		settings, err := (&bootstrappingNode{node: &node{Options: peer.options()}}).checkPlan(baselineRelease)
+		must(t, err)
+
+		m := newMachine(t, "controller", "controller.quorum.voters=1@n1:9093,3@n2:9093,2@n3:9093")
+		m.server = baselineRelease
+		m.startWaitingPeer(rendezvous.Message{Settings: settings})
+		m.expect(m.online(), "error\nthe initial voters disagree on "+rendezvous.VotersSetting+".*3@n2:9093.*2@n2:9093")
+	})
+}
+
 // After a signal, the service must not go on to start the server.
 func TestCancelledBootstrapFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
