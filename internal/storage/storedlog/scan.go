@@ -56,6 +56,7 @@ type Skip int
 
 const (
 	SkipCorruptTail Skip = iota + 1 // the rest of a file, from its first corrupt or torn batch on
+	SkipTornTail                    // only a batch that the end of its file cuts off, as after a crash
 	SkipUndecodable                 // an unknown or malformed record in an intact batch
 	SkipAll                         // also files that cannot be read, so the scan never fails
 )
@@ -130,12 +131,18 @@ func (s *scanner) file(fsys disk.FS, path string) bool {
 	for in := record.NewBatchReader(f); ; {
 		b, err := in.Next()
 		if err != nil {
-			return err == io.EOF || s.fail(err, SkipCorruptTail)
+			return s.endsFile(err) || s.fail(err, SkipCorruptTail)
 		}
 		if !s.batch(b) {
 			return false
 		}
 	}
+}
+
+// endsFile reports whether an error of a batch reader counts as the end of the file.
+func (s Scan) endsFile(err error) bool {
+	corruption, isCorrupt := errors.AsType[*record.CorruptError](err)
+	return err == io.EOF || (isCorrupt && corruption.Cut && s.Skip == SkipTornTail)
 }
 
 func (s *scanner) batch(b *record.Batch) bool {

@@ -88,6 +88,26 @@ func TestSkip(t *testing.T) {
 	}
 }
 
+func TestSkipTornTailSkipsNoOtherCorruption(t *testing.T) {
+	intact := batches(selected, selected)
+	corrupt := slices.Clone(intact)
+	corrupt[len(corrupt)-2] ^= 1
+	for reason, test := range map[string]struct {
+		file []byte
+		want string
+	}{
+		"torn":               {intact[:len(intact)-1], "r"},
+		"torn in its length": {intact[:len(batches(selected))+10], "r"},
+		"corrupt":            {corrupt, "rE"},
+		"a malformed record": {batches(selected, selected[:5]), "rE"},
+	} {
+		d := diskWith(t, map[string][]byte{"/file": test.file})
+		if got := outcome(Scan{Skip: SkipTornTail, Types: clusterIDs}.Files(d, "/file")); got != test.want {
+			t.Errorf("%s: got %q, want %q", reason, got, test.want)
+		}
+	}
+}
+
 func TestScanOfOpenLog(t *testing.T) {
 	log, _, err := raftlog.Open(crashdisk.New(), "/log", raftlog.Config{SegmentBytes: 1 << 20})
 	must(t, err)

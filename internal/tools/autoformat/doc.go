@@ -58,6 +58,7 @@
 //	refuses  checkRewrite          the files need a rewrite for a server that is too old for the cluster
 //	warns    ignoreJar             the same, if that server is only a guess
 //	refuses  preview               package format would refuse the options or the directories
+//	refuses  refuseDroppedVoters   a static voter of Kafka has lost controller.quorum.voters
 //	refuses  checkVote             the only voter's log was moved away from its directory id
 //	warns    checkVote             in any other case, the log has this voter with another directory id
 //	warns    warnOfUnlistedVoters  the quorum has voters that the list of an initial voter lacks

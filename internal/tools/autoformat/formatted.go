@@ -33,6 +33,9 @@ func (n *formattedNode) run(ctx context.Context, state rendezvous.State) (Result
 		return Result{}, err
 	}
 	if n.Config.IsController {
+		if err := n.refuseDroppedVoters(); err != nil {
+			return Result{}, err
+		}
 		voters := readVoters(n.dirs.MetadataDir)
 		if err := n.checkVote(voters); err != nil {
 			return Result{}, err
