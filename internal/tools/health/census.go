@@ -121,6 +121,9 @@ func (s *Status) AddCensus(c *Census) {
 	if c.mayLackFirstLeader(s.Outage.Cause) {
 		s.Outage.Fix += "\n" + formatMistakes()
 	}
+	if c.mayLackVoterList(s.Outage.Cause) {
+		s.Outage.Fix += "\n" + fixDroppedVoters
+	}
 	if c.mayHaveWrongAddresses(s.Outage.Cause) {
 		s.Outage.Fix += "\n" + FixAddressesInLog
 	}
