@@ -35,6 +35,8 @@ func TestCombinedToDynamicQuorum(t *testing.T) {
 
 	c.paste(t, c.brokers[0], showLevel).require(t, 0, "level=0")
 	c.paste(t, c.brokers[0], checkAddresses).require(t, 0, "(?m)^Healthy: ")
+	c.systemctl(t, c.brokers[2], "restart kafka") // step 1 may restart a voter, which still has its list
+	c.both(t, 0, fullyReplicated, "kstorage status --partitions --wait --timeout 4m")
 	c.paste(t, c.brokers[0], raiseLevel).require(t, 0, "kraft.version was upgraded to 1")
 	for _, n := range c.brokers {
 		c.paste(t, n, restart).require(t, 0, "(?m)^Healthy: ")
@@ -130,7 +132,12 @@ func newCombinedCluster(t *testing.T) *combinedCluster {
 // startWithProducer starts the nodes and a producer. Its result stops the producer, and checks that no write has lacked
 // replicas, and that no record is lost.
 func (c *combinedCluster) startWithProducer(t *testing.T) (finish func()) {
-	c.start(t, ofKafka, c.brokers...)
+	for _, n := range c.brokers {
+		c.startUnit(t, n)
+	}
+	for _, s := range c.servers {
+		s.wait(t, started)
+	}
 	c.create(t, "numbers", "--partitions 3 --replication-factor 3 --config min.insync.replicas=2")
 	c.waitPartitions(t, "all replicas in sync", partition.inSync)
 	var log refusalCounter

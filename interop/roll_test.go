@@ -19,7 +19,7 @@ import (
 )
 
 // TestRoll runs examples/roll.sh on three combined nodes of Kafka, from 3.9 to the newest release, under traffic. The
-// quorum is static, and min.insync.replicas=2 is only in the files.
+// quorum is static, and min.insync.replicas=2 is only in the files. Each node first gets a file without its voters.
 func TestRoll(t *testing.T) {
 	t.Parallel()
 	c := &rolled{brokerCluster: brokerCluster{servers: map[int]*server{}}}
@@ -56,6 +56,7 @@ func TestRoll(t *testing.T) {
 			c.both(t, 0, `(?s)Blocker: node 3 does not support`, "kfeatures plan --release-version 4.4")
 		}
 		stopServers(t, c.servers[id])
+		requireListNeeded(t, c.brokers[id-1], c.brokers)
 		c.servers[id] = ofKafka.start(t, c.brokers[id-1])
 	}).require(t, 0, `WARNING: metadata.version=33 \(4.4-IV2\) cannot be undone`)
 	if !slices.Equal(restarted, []int{1, 2, 3}) {
@@ -81,6 +82,11 @@ func TestRoll(t *testing.T) {
 	runThrough(t, c.admin, "kfeatures upgrade --feature kraft.version=1 --dry-run --timeout 4m").require(t, 0, "can be")
 	c.both(t, 0, `WARNING: kraft.version=1 cannot be undone`, "kfeatures upgrade --release-version 4.4 --dry-run")
 	runThrough(t, c.admin, "kfeatures upgrade --feature kraft.version=1").require(t, 0, "was upgraded to 1")
+	waitFollowing(t, c.brokers, c.brokers...)
+	killServers(c.servers[1], c.servers[2], c.servers[3])
+	for _, n := range c.brokers {
+		expectQuiet(t, onNode(t, n.write(t, bootstrapServers(c.brokers...)), "format --auto"))
+	}
 }
 
 type rolled struct {

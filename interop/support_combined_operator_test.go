@@ -96,11 +96,11 @@ func (c *combinedCluster) systemctl(t *testing.T, n *node, arguments string) {
 	case "stop kafka":
 		stopServers(t, c.servers[n.id])
 	case "start kafka":
-		c.servers[n.id] = startServer(t, n)
+		c.startUnit(t, n)
 	case "restart kafka":
 		stopServers(t, c.servers[n.id])
 		c.duringRestart(n)
-		c.servers[n.id] = startServer(t, n)
+		c.startUnit(t, n)
 	case "enable --now kstorage":
 		cmd := exec.Command("sh", "-c", `. ./kstorage.env && exec "$0" start --config "$1" $ARGS`, lab.kstorage, n.config)
 		cmd.Dir = n.dir()
@@ -110,4 +110,11 @@ func (c *combinedCluster) systemctl(t *testing.T, n *node, arguments string) {
 	default:
 		t.Fatalf("the test does not support systemctl %s", arguments)
 	}
+}
+
+// startUnit starts Kafka as a unit does that runs format --auto before each start.
+func (c *combinedCluster) startUnit(t *testing.T, n *node) {
+	t.Helper()
+	expectQuiet(t, onNode(t, n, "format --auto"))
+	c.servers[n.id] = startServer(t, n)
 }
