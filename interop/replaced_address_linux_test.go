@@ -111,6 +111,7 @@ func (s *siteWithoutDNS) requireStepAfterRepair(t *testing.T, reason string) {
 	}
 	s.requireHealthy(t)
 	s.upgrade(t, s.controllers(), "--feature=kraft.version=1").require(t, 0, "kraft.version was upgraded to 1")
+	awaitStoredEntries(t, s.machines[0], s.entries)
 	for i := range s.nodes {
 		s.removeEntries(t, i)
 	}

@@ -58,8 +58,7 @@ func TestVotersThatShareAnAddress(t *testing.T) {
 			}
 			q.status(t, "2m").require(t, 0, "Healthy")
 			q.run(t, lab.kfeatures, makeDynamicArguments...).require(t, 0, "kraft.version was upgraded to 1")
-			// Kafka's leader may store the former address of a voter that has just restarted, until that voter updates it.
-			q.status(t, "2m").require(t, 0, "Healthy")
+			awaitStoredEntries(t, q.machines[0], q.entries)
 			killServers(q.servers...)
 			q.start(t)
 			requireYes(t, q.status(t, "2m"))
@@ -89,6 +88,26 @@ func TestVotersThatShareAnAddress(t *testing.T) {
 			}
 		})
 	}
+}
+
+// awaitStoredEntries waits until each voter's log has the entries as the addresses of the voters. The step stores the
+// former address of a Kafka voter that has just restarted, until that voter sends UpdateRaftVoter.
+func awaitStoredEntries(t *testing.T, on machine, entries []string) {
+	t.Helper()
+	controllers := "--bootstrap-controller=" + strings.Join(entries, ",")
+	describe := on.enter(lab.kstorage, "quorum", controllers, "describe", "--status")
+	eventually(t, "the new addresses in the voter set", func() error {
+		r := runCommand(t, "nsenter", "", nil, describe...)
+		for _, entry := range entries {
+			if !strings.Contains(r.stdout, `"CONTROLLER://`+entry+`"`) {
+				return fmt.Errorf("no voter has %s: %s", entry, r)
+			}
+		}
+		return nil
+	})
+	// The leader shows a voter set before the followers have it.
+	status := on.enter(lab.kstorage, "status", controllers, "--wait", "--timeout=2m")
+	runCommand(t, "nsenter", "", nil, status...).require(t, 0, "Healthy")
 }
 
 // recoverFromCopies follows the section of docs/disaster-recovery.md that status names.

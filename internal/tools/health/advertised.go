@@ -44,9 +44,6 @@ func sharing(address string, voters []int32) string {
 
 // conflict adds the effects on a static quorum, and the way out, to a result of sharing.
 func conflict(shared string) string {
-	if shared == "" {
-		return ""
-	}
 	return shared + ", so a broker of Kafka 4.2 or newer can lose the leader, and as a dynamic quorum they may never " +
 		"elect a leader again; give each its own address in advertised.listeners, and restart them one at a time"
 }

@@ -73,16 +73,22 @@ func (s DynamicStep) doubtful() (voters []addressing.Replacement) {
 	return voters
 }
 
+// awaitNewAddress follows the advice to restart voters before the step. A Kafka follower registers its new address at
+// once, but sends UpdateRaftVoter only after a fetch timeout. An earlier step would store its former address.
+const awaitNewAddress = "wait ten seconds after the last restart"
+
 // Obstacle returns why the quorum must stay static, with the way out, or "". Unknown addresses pass with a warning,
 // because a client that reaches only the brokers could not take the step otherwise.
 func (s DynamicStep) Obstacle() string {
 	advertised, _ := s.Advertised.Get()
 	shared := sharing(addressing.SharedOnceStored(advertised))
 	doubtful := s.doubtful()
-	if len(doubtful) == 0 {
-		return conflict(shared)
-	}
-	if shared != "" {
+	switch {
+	case len(doubtful) == 0 && shared == "":
+		return ""
+	case len(doubtful) == 0:
+		return conflict(shared) + "; then " + awaitNewAddress
+	case shared != "":
 		return shared + ", and " + s.describe(doubtful)
 	}
 	fails := func(r addressing.Replacement) bool { return s.failure(r) != "" }
@@ -127,8 +133,8 @@ func (s DynamicStep) describe(doubtful []addressing.Replacement) string {
 	text := fmt.Sprintf("a dynamic quorum would look for %s. It stores the advertised addresses, and can lose its "+
 		"leader if they fail. For each such voter, take the address by which the other nodes list it in "+
 		"controller.quorum.voters. Write that into its advertised.listeners, beside its other listeners, as in %s. "+
-		"Then restart one voter at a time. If Kafka's image refuses that setting, see docs/dynamic-quorum.md",
-		strings.Join(voters, ", "), s.example(doubtful))
+		"Then restart one voter at a time, and %s. If Kafka's image refuses that setting, see docs/dynamic-quorum.md",
+		strings.Join(voters, ", "), s.example(doubtful), awaitNewAddress)
 	if slices.ContainsFunc(doubtful, func(r addressing.Replacement) bool { return s.Uncertified[r.NodeID] }) {
 		text += ". If neither the voters nor the brokers check host names in certificates, run this command with their " +
 			"settings instead: pass a voter's file with --config, and no --command-config"

@@ -46,14 +46,21 @@ func TestStepWithAddressesThatNameNoMachine(t *testing.T) {
 	}
 }
 
+func TestAdviceForASharedAddressEndsWithTheWait(t *testing.T) {
+	got := stepOf(ByName, "a:1 a:2 a:3", "[::]:9 [::]:9 [::]:9").Obstacle()
+	if !strings.HasSuffix(got, "restart them one at a time; then wait ten seconds after the last restart") {
+		t.Error(got)
+	}
+}
+
 func TestAdviceTakesNoExampleFromTheLeadersEntry(t *testing.T) {
 	for advertised, example := range map[string]string{
 		"x:1 y:1 z:1": "CONTROLLER://b:1 for voter 2",
 		"x:1 b:1 c:1": "CONTROLLER://HOST:PORT",
 	} {
 		want := "take the address by which the other nodes list it in controller.quorum.voters. Write that into its " +
-			"advertised.listeners, beside its other listeners, as in " + example + ". Then restart one voter at a time. " +
-			"If Kafka's image refuses that setting, see docs/dynamic-quorum.md"
+			"advertised.listeners, beside its other listeners, as in " + example + ". Then restart one voter at a time, " +
+			"and wait ten seconds after the last restart. If Kafka's image refuses that setting, see docs/dynamic-quorum.md"
 		if got := stepOf(WithRelease, "private:1 b:1 c:1", advertised).Obstacle(); !strings.HasSuffix(got, want) {
 			t.Errorf("%s: %q", advertised, got)
 		}
