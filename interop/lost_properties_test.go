@@ -43,7 +43,8 @@ func TestPrintedProperties(t *testing.T) {
 	checkRecords(t, n, "orders", 2)
 }
 
-// No other file of a lone Kafka node has its cluster id, so the node keeps its records under a new one.
+// No other file of a lone Kafka node has its cluster id, so the node keeps its records under a new one. But a script
+// that formats the node at each start needs its own id.
 func TestLoneNodeTakesANewClusterID(t *testing.T) {
 	t.Parallel()
 	for _, quorum := range []string{"dynamic", "static"} {
@@ -67,8 +68,14 @@ func TestLoneNodeTakesANewClusterID(t *testing.T) {
 			}
 			refusal := byKstorage.run(t, n, "format", "--auto")
 			refusal.require(t, 1, "a new id will do.*: kstorage random-uuid ")
+			refusal.require(t, 1, "formats it at each start, take the id of its --cluster-id")
+			script := []string{"--cluster-id", clusterID, "--ignore-formatted", "--no-initial-controllers"}
+			writeFile(t, file, strings.TrimSpace(printedProperties(refusal))+clusterID)
+			requireExit0(t, byKafka.run(t, n, "format", script...))
+
 			newID := kstorage(t, n.dir(), nil, "random-uuid").stdout
 			writeFile(t, file, strings.TrimSpace(printedProperties(refusal))+newID)
+			byKafka.run(t, n, "format", script...).require(t, 1, "Invalid cluster.id")
 			requireExit0(t, byKstorage.run(t, n, "format", "--auto"))
 			c.start(t, ofKafka, n)
 			checkRecords(t, n, "orders", 2)

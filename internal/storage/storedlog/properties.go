@@ -119,8 +119,10 @@ func (t traces) fix() string {
 		lines = append(lines, "complete the last line from another node of the cluster in which this directory was used")
 	}
 	if p.ClusterID == "" && t.showsOnlyThisNode() {
-		lines = append(lines, "if this is the cluster's only node, a new id will do, the same in all its directories: "+
-			logdir.NewIDHint)
+		lines = append(lines,
+			"if this is the cluster's only node, and a script or an image formats it at each start, take the id of its "+
+				"--cluster-id or CLUSTER_ID, or that format fails; Kafka's image has a default for CLUSTER_ID",
+			"for any other lone node, a new id will do, the same in all its directories: "+logdir.NewIDHint)
 	}
 	if t.hasLog && len(t.partitions) == 0 {
 		lines = append(lines, "also write these lines if you have moved the node's metadata log here")

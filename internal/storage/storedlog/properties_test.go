@@ -142,6 +142,10 @@ func TestNewClusterIDOnlyForALoneNode(t *testing.T) {
 		if strings.Contains(fix, "random-uuid") != c.offered {
 			t.Errorf("%s: want the offer of a new id: %t, got:\n%s", name, c.offered, fix)
 		}
+		beforeNewID, _, _ := strings.Cut(fix, "a new id")
+		if strings.Contains(beforeNewID, "--cluster-id or CLUSTER_ID") != c.offered {
+			t.Errorf("%s: want the id of a script first: %t, got:\n%s", name, c.offered, fix)
+		}
 	}
 }
 
