@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"slices"
@@ -40,7 +41,7 @@ func (p *Plan) checkLogCanTakeID(e metaprops.Ensemble) (obstacle string) {
 		return ""
 	}
 	files, listErr := storedlog.List(p.disk, logDir)
-	if err := errors.Join(err, listErr); err != nil {
+	if err := cmp.Or(err, listErr); err != nil {
 		return "its metadata log cannot be read: " + err.Error()
 	}
 	id, err := loggedClusterID(p.disk, files)

@@ -102,6 +102,15 @@ func TestLateClusterIDOfAController(t *testing.T) {
 	}.check(t)
 }
 
+func TestLogThatCannotBeListedIsReportedOnce(t *testing.T) {
+	voter := all(withoutID, withVoters("1@c1:9093:"+idA))
+	_, err := node{first: voter, faults: faults{listLog: syscall.EIO}, change: staticVoters}.plan(t)
+	refusal, isRefused := errors.AsType[*Refusal](err)
+	if !isRefused || strings.Count(refusal.Reason, syscall.EIO.Error()) != 1 {
+		t.Errorf("got %q", err)
+	}
+}
+
 func TestLateClusterIDOfABroker(t *testing.T) {
 	first := all(asBroker, withoutID)
 	forKafka := all(asBroker, forServer("4.4"))

@@ -198,7 +198,7 @@ func (t *jaasText) module() (loginModule, error) {
 	var err error
 	e.Name, err = t.word()
 	if err != nil || e.Name == "" {
-		return e, errors.Join(err, errors.New("it must begin with a LoginModule"))
+		return e, cmp.Or(err, errors.New("it must begin with a LoginModule"))
 	}
 	flag, err := t.word()
 	if err != nil {

@@ -55,6 +55,13 @@ func TestJAAS(t *testing.T) {
 	}
 }
 
+func TestJAASReportsOnlyItsFirstMistake(t *testing.T) {
+	_, err := parseJAAS(`"org.example.Module required;`)
+	if want := "a quotation mark is missing"; err == nil || err.Error() != want {
+		t.Errorf("got %q, want %q", err, want)
+	}
+}
+
 // What Kafka accepts has the same meaning here.
 func TestJAASOfKafka(t *testing.T) {
 	for _, row := range recorded(t, "jaas.txt") {

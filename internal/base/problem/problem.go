@@ -73,6 +73,16 @@ func Explain(err error, explain func(error) error) error {
 	return errors.Join(all...)
 }
 
+// Line returns the texts of the errors that err joins, for use within one line. A line break in a text, such as in a
+// path, stays, so that the output escapes it.
+func Line(err error) string {
+	var texts []string
+	for _, e := range All(err) {
+		texts = append(texts, e.Error())
+	}
+	return strings.Join(texts, "; ")
+}
+
 // Abbreviate lists the first names, and only counts the others.
 func Abbreviate(names []string, shown int) string {
 	if len(names) <= shown {

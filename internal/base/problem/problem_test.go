@@ -37,6 +37,13 @@ func TestExplain(t *testing.T) {
 	}
 }
 
+func TestLineKeepsOnlyTheLineBreaksOfItsTexts(t *testing.T) {
+	err := errors.Join(errors.New("a"), &Problem{What: "cannot read", Where: "two\nlines"})
+	if got, want := Line(err), "a; cannot read: two\nlines"; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
 func TestNamed(t *testing.T) {
 	for want, ids := range map[string][]int32{"broker 5": {5}, "brokers 4,5,10": {4, 5, 10}} {
 		if got := Named("broker", ids); got != want {

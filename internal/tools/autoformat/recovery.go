@@ -6,6 +6,7 @@ import (
 	"io/fs"
 
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
@@ -32,7 +33,7 @@ func (p Prober) FindEmptyVoter(
 	ctx context.Context, dial wire.DialFunc, address string,
 ) evidence.Value[rendezvous.Voter] {
 	if p.err != nil {
-		return evidence.Missing[rendezvous.Voter]("%v", p.err)
+		return evidence.Missing[rendezvous.Voter]("%s", problem.Line(p.err))
 	}
 	connect := newConnector(remote.Options{Self: p.self, Dial: dial, Secure: remote.SecuredBy(p.protection)})
 	c := connect(address)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/health"
 )
 
@@ -23,7 +24,7 @@ type VoterChange struct {
 // dryRunTimeout bounds the check of a dry run by default. It is short, because Kafka's dry run needs no cluster.
 const dryRunTimeout = 10 * time.Second
 
-// warnOfCheck runs the check of a dry run, and reports its error as a warning.
+// warnOfCheck runs the check of a dry run, and reports each of its errors as a warning.
 func (v VoterChange) warnOfCheck(ctx context.Context, c *Cluster, check func(context.Context) error) {
 	c.options.WaitsAsKafka = false // Kafka's dry run waits for nothing
 	if !v.HasTimeout {
@@ -32,11 +33,12 @@ func (v VoterChange) warnOfCheck(ctx context.Context, c *Cluster, check func(con
 		defer cancel()
 	}
 	err := check(ctx)
-	switch {
-	case errors.Is(err, context.DeadlineExceeded):
+	if errors.Is(err, context.DeadlineExceeded) {
 		v.Warn("the change was not checked: no leader has responded in time")
-	case err != nil:
-		v.Warn(err.Error())
+		return
+	}
+	for _, e := range problem.All(err) {
+		v.Warn(e.Error())
 	}
 }
 

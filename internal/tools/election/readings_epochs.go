@@ -3,6 +3,8 @@ package election
 import (
 	"context"
 	"slices"
+
+	"kstorage/internal/base/problem"
 )
 
 // A survey reads no epoch of the only running log with records, because that needs more requests and permissions. This
@@ -37,7 +39,7 @@ func (r *run) addEpochs(ctx context.Context) {
 	}
 	now, err := r.cluster.LookAtEpochs(ctx, keys)
 	if err != nil {
-		r.Warnings = append(r.Warnings, noEpochWarning(keys, err.Error()))
+		r.Warnings = append(r.Warnings, noEpochWarning(keys, problem.Line(err)))
 		return
 	}
 	reason := "a partition has changed meanwhile"

@@ -120,6 +120,7 @@ func TestEpochOfOnlyRunningLog(t *testing.T) {
 		{running(2, 101, 1), nil, StartBroker, `^cannot read the leader epochs of orders-1, .* has changed meanwhile$`},
 		{unreadable(2), nil, StartBroker, `: access denied$`},
 		{running(2, 100, 1), errors.New("timeout"), StartBroker, `: timeout$`},
+		{running(2, 100, 1), errors.Join(errors.New("refused"), errors.New("reset")), StartBroker, `: refused; reset$`},
 	} {
 		cluster := &epochsCluster{later: ledBy3(1, down(3), c.later), err: c.err}
 		cluster.partition = ledBy3(1, down(3), running(2, 100, NoEpoch))

@@ -265,7 +265,7 @@ func explainRunning(ids []int32, o Options) (where, fix string) {
 	where = say("it is running, but ", "they are running, but ")
 	fix = say("it may have a leader: see its server log. ", "they may have a leader: see their server logs. ")
 	if o.Heard.Err != nil {
-		where += "this command cannot receive " + say("its", "their") + " Fetch requests: " + o.Heard.Err.Error()
+		where += "this command cannot receive " + say("its", "their") + " Fetch requests: " + problem.Line(o.Heard.Err)
 		fix += say("If it has none, ", "If they have none, ") + fixCopy(ids)
 		return where, fix
 	}
@@ -334,7 +334,7 @@ func (s *Survey) whySilent(ids []int32, o Options) string {
 	}
 	text := problem.Abbreviate(reasons, 5)
 	if o.Heard.Err != nil {
-		text += "; this command cannot receive the Fetch requests of brokers: " + o.Heard.Err.Error()
+		text += "; this command cannot receive the Fetch requests of brokers: " + problem.Line(o.Heard.Err)
 	}
 	return text
 }

@@ -234,9 +234,9 @@ func TestFailedListenerProvesNothing(t *testing.T) {
 	d := crashdisk.New()
 	o := optionsOf(1)
 	o.Heard = hearingOf(append(steadily(4, 3, 11), steadily(5, 3, 11)...))
-	o.Heard.Err = errors.New("too many open files")
+	o.Heard.Err = errors.Join(errors.New("no key"), errors.New("no CA"))
 	_, err := plan(t, d, o, twoEpochs(t).store(d, 1))
-	if text := printed(err); !strings.Contains(text, "too many open files") || strings.Contains(text, "--lost") {
+	if text := printed(err); !strings.Contains(text, "no key; no CA") || strings.Contains(text, "--lost") {
 		t.Error(text)
 	}
 }

@@ -72,5 +72,5 @@ func writeError(err error, fix string) error {
 	if _, explained := errors.AsType[*problem.Problem](err); explained {
 		return err
 	}
-	return &problem.Problem{What: "cannot write the recovery", Where: err.Error(), Fix: fix, Err: err}
+	return &problem.Problem{What: "cannot write the recovery", Where: problem.Line(err), Fix: fix, Err: err}
 }
