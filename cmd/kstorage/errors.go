@@ -81,10 +81,7 @@ func (s *session) explainOne(err error) error {
 		p.Verbatim = true
 		p.Fix = "set node.id to the id on disk; a new node needs empty directories"
 	case *metaprops.DirectoryIDError:
-		p.Fix = logdir.FixCopiedDirectory
-		if e.Reserved {
-			p.Fix = logdir.FixReservedID
-		}
+		p.Fix = logdir.FixDirectoryID(e)
 	case *features.UnknownVersionError:
 		p.Verbatim = true
 		p.Where = s.given(cli.ReleaseVersion)

@@ -3,6 +3,7 @@ package logdir
 import (
 	"kstorage/checkpoint"
 	"kstorage/internal/base/shell"
+	"kstorage/metaprops"
 )
 
 // Fixes that start, format and check share. A quorum that continues with older metadata, or with none, under the same
@@ -40,6 +41,14 @@ const (
 // FixReservedID is for a directory id that Kafka reserves.
 var FixReservedID = "set directory.id to the id by which the cluster knows the directory; " +
 	"for a new directory, " + NewIDHint
+
+// FixDirectoryID returns the fix for a directory id that is reserved, or not unique.
+func FixDirectoryID(e *metaprops.DirectoryIDError) string {
+	if e.Reserved {
+		return FixReservedID
+	}
+	return FixCopiedDirectory
+}
 
 // FixLostVoterLog is FixLostLog for one of several voters, whose metadata directory dir is still formatted.
 func FixLostVoterLog(dir string) string {

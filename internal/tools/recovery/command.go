@@ -84,11 +84,11 @@ func (c *Command) Run(ctx context.Context) (*Result, error) {
 	if metaprops.Load(nil, c.Config.MetadataLogDir, nil).Dirs[0].State == metaprops.Empty {
 		return c.runEmpty(ctx)
 	}
-	controller, err := client.ReadController(c.Config, c.LocalHostName)
-	if err != nil {
+	if err := requireOwnDirectories(dirs, c.Config); err != nil {
 		return nil, err
 	}
-	if err := requireOwnDirectories(dirs, c.Config); err != nil {
+	controller, err := client.ReadController(c.Config, c.LocalHostName)
+	if err != nil {
 		return nil, err
 	}
 	o := NewOptions(c.Config, controller.Voter())
@@ -103,20 +103,6 @@ func (c *Command) Run(ctx context.Context) (*Result, error) {
 		paths = slices.Concat([]string{o.Directory}, c.From)
 	}
 	return c.run(ctx, dir, o, paths)
-}
-
-// requireOwnDirectories refuses directories on which the node would not start. The partitions on another node's disk
-// would count as this node's replicas.
-func requireOwnDirectories(dirs metaprops.Ensemble, conf *config.Config) error {
-	err := dirs.Verify(metaprops.Expect{NodeID: conf.NodeID, NodeIDFrom: conf.Source("node.id")})
-	if err == nil {
-		return nil
-	}
-	return &problem.Problem{
-		What: err.Error(),
-		Fix:  "check node.id, and mount only this node's own disks at its log directories",
-		Err:  err,
-	}
 }
 
 // runEmpty recovers a controller that is not formatted.
@@ -260,7 +246,7 @@ func (c *Command) gather(ctx context.Context, s *Survey, o Options) Options {
 func warnings(p *Plan, o Options) (texts []string) {
 	if o.Heard.Err != nil {
 		texts = append(texts, "this command could not listen for brokers, so it has checked only those that the copies "+
-			"list: "+o.Heard.Err.Error())
+			"list: "+problem.Line(o.Heard.Err))
 	}
 	if len(p.Unheard) > 0 {
 		texts = append(texts, problem.Named("broker", p.Unheard)+problem.ForCount(p.Unheard,

@@ -198,7 +198,7 @@ func TestRefusedCommandWritesNothing(t *testing.T) {
 	}{
 		"a broker": {setting: "process.roles=broker\nlisteners=PLAINTEXT://c1:9092",
 			want: "is not a controller"},
-		"the directory of another node": {hasLog: true, setting: "node.id=2", want: "belongs to node 1"},
+		"the directory of another node": {hasLog: true, setting: "node.id=2", want: "Stored node id 1"},
 		"a port that no node can reach": {setting: "listeners=CONTROLLER://c1:0", want: "port 0"},
 		"the metadata directory of another cluster": {
 			prepare: file("n1/meta.properties", otherCluster), want: "not other"},

@@ -321,10 +321,7 @@ func (st *Storage) verify() error {
 		case *metaprops.NodeIDError:
 			out.Verbatim, out.Fix = true, "set node.id to the id on disk; for a new node, use empty directories"
 		case *metaprops.DirectoryIDError:
-			out.Fix = logdir.FixCopiedDirectory
-			if err.Reserved {
-				out.Fix = logdir.FixReservedID
-			}
+			out.Fix = logdir.FixDirectoryID(err)
 		}
 		errs = append(errs, out)
 	}
