@@ -63,7 +63,8 @@ func (c *listedVoters) follower(t *testing.T) *node {
 	return c.controllers[waitQuorum(t, "a leader", c.controllers, anyLeader).leader%len(c.controllers)]
 }
 
-// ignoreRefusal shows that the refusal is needed, and follows the advice of status.
+// ignoreRefusal shows that the refusal is needed, and follows the advice of status. All voters stop first, because
+// Kafka may exit if it fetches from a leader without the list.
 func (c *listedVoters) ignoreRefusal(t *testing.T) {
 	for _, n := range c.controllers {
 		awaitNextSnapshot(t, n)
@@ -72,10 +73,9 @@ func (c *listedVoters) ignoreRefusal(t *testing.T) {
 	for _, n := range c.controllers {
 		requireListNeeded(t, n, c.controllers)
 		c.servers[n.id] = startServer(t, n.write(t, bootstrapServers(c.controllers...)))
-		c.servers[n.id].mayEnd.Store(true)
 	}
 	for _, s := range c.servers {
-		s.wait(t, "Awaiting socket connections|fatal fault")
+		s.wait(t, "Awaiting socket connections")
 	}
 	c.run(t, "kstorage status --wait --timeout 20s").require(t, 1, "if controller.quorum.voters was removed")
 	killServers(c.servers[1], c.servers[2], c.servers[3])

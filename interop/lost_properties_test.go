@@ -68,7 +68,7 @@ func TestLoneNodeTakesANewClusterID(t *testing.T) {
 			}
 			refusal := byKstorage.run(t, n, "format", "--auto")
 			refusal.require(t, 1, "a new id will do.*: kstorage random-uuid ")
-			refusal.require(t, 1, "formats it at each start, take the id of its --cluster-id")
+			refusal.require(t, 1, "formats it at each start, take the id from --cluster-id")
 			script := []string{"--cluster-id", clusterID, "--ignore-formatted", "--no-initial-controllers"}
 			writeFile(t, file, strings.TrimSpace(printedProperties(refusal))+clusterID)
 			requireExit0(t, byKafka.run(t, n, "format", script...))

@@ -29,7 +29,7 @@ func (n *formattedNode) refuseDroppedVoters() error {
 		return nil
 	}
 	return &problem.Problem{
-		What: fmt.Sprintf("node %d has last run in a static quorum, and cannot vote without its list of voters",
+		What: fmt.Sprintf("node %d last ran in a static quorum, and cannot vote without its list of voters",
 			n.Config.NodeID),
 		Where: n.Config.File + ": controller.quorum.voters is missing",
 		Fix: fmt.Sprintf("put controller.quorum.voters back as it was, with %s\n"+
@@ -52,9 +52,9 @@ func votersInQuorumState(logDir string) []raft.NodeID {
 	return slices.Sorted(slices.Values(state.Voters))
 }
 
-// showsStaticQuorum reports whether a log has no voter set, although that of a dynamic quorum would have one. Such a
-// quorum stores the set with its first election, and in each later snapshot. A snapshot counts only with its footer,
-// because a zeroed file reads as an empty one.
+// showsStaticQuorum reports whether a log has an election or a snapshot, but no voter set. A dynamic quorum stores
+// that set from its beginning, and in each snapshot. A snapshot counts only with its footer, because a zeroed file
+// reads as an empty one. A voter set in a torn tail does not count, because Kafka truncates that tail at its start.
 func showsStaticQuorum(logDir string) bool {
 	files, err := storedlog.List(disk.OS, logDir)
 	if err != nil {

@@ -96,7 +96,7 @@ func (v staticVoter) tear(name string) {
 	v.write(name, string(data[:len(data)-1]))
 }
 
-const refusesDroppedVoters = "error\nnode 1 has last run in a static quorum.*: F: controller.quorum.voters is missing\n" +
+const refusesDroppedVoters = "error\nnode 1 last ran in a static quorum.*: F: controller.quorum.voters is missing\n" +
 	"put controller.quorum.voters back as it was, with (voter 1|the voters 1,2,3)\n" +
 	"remove it only after this node has run with kraft.version=1: see docs/dynamic-quorum.md$"
 
@@ -152,7 +152,7 @@ func TestControllersThatPassWithoutTheList(t *testing.T) {
 		"a snapshot before the step": func(v staticVoter) { v.takeSnapshot(nil, v.voterSet(1, 2, 3)) },
 		"a snapshot after the step":  func(v staticVoter) { v.takeSnapshot(all, noOp) },
 		"a zeroed snapshot after the step": func(v staticVoter) {
-			v.takeSnapshot(nil, v.election(), noOp)
+			v.takeSnapshot(all, v.election(), noOp)
 			v.zero(newestSnapshot)
 		},
 		"the state of a dynamic quorum": func(v staticVoter) { v.writeState(1) },

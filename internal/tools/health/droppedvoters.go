@@ -6,7 +6,7 @@ const fixDroppedVoters = "if controller.quorum.voters was removed while the quor
 	"and restart those nodes"
 
 // mayLackVoterList reports whether static voters of Kafka may have started without controller.quorum.voters. They then
-// elect no leader, and some may exit, as with wrong addresses. But none of them ever leads.
+// elect no leader, and some may exit, as with wrong addresses. A leader would show that the voters have their list.
 func (c *Census) mayLackVoterList(cause Cause) bool {
 	return cause != LeaderUnusable && c.mayHaveWrongAddresses(cause)
 }
