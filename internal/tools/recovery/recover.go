@@ -324,6 +324,20 @@ func (s *Survey) refuseCopies(o Options) []*problem.Problem {
 	return problems
 }
 
+// notOnlyStaticVoter refuses the list of a static quorum. A missing list may itself have caused the outage.
+func (o Options) notOnlyStaticVoter(voters []int32) *problem.Problem {
+	p := newProblem("controller.quorum.voters defines this static quorum, and this node is not its only voter",
+		"controller.quorum.voters: "+idList(voters),
+		"list only this node in its own controller.quorum.voters; other nodes need no change:\n"+
+			"controller.quorum.voters="+o.ownVoterEntry())
+	if len(voters) == 0 {
+		p.Where = "controller.quorum.voters is missing"
+		p.Fix = "if all voters have their disks, put that setting back as it was, and start them without a recovery\n" +
+			"otherwise " + p.Fix
+	}
+	return p
+}
+
 // refuseState returns the problems in the image of the furthest copy that forbid a recovery.
 func (s *Survey) refuseState(o Options) (problems []*problem.Problem) {
 	from := s.furthest()
@@ -336,11 +350,7 @@ func (s *Survey) refuseState(o Options) (problems []*problem.Problem) {
 		voters = append(voters, v.NodeID)
 	}
 	if !from.Dynamic && !slices.Equal(voters, []int32{o.self()}) {
-		problems = append(problems, newProblem(
-			"controller.quorum.voters defines this static quorum, and this node is not its only voter",
-			"controller.quorum.voters: "+idList(voters),
-			"list only this node in its own controller.quorum.voters; other nodes need no change:\n"+
-				"controller.quorum.voters="+o.ownVoterEntry()))
+		problems = append(problems, o.notOnlyStaticVoter(voters))
 	}
 	if o.hasLostReplicas(from.Image) && !o.declaresLost(o.self()) {
 		problems = append(problems, newProblem(
