@@ -2,7 +2,12 @@ package main
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
 )
@@ -41,4 +46,28 @@ func TestWhyRefused(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
+}
+
+// The result of a refused update does not wait long for the request that only its advice needs.
+func TestNodesHangAfterRefusal(t *testing.T) {
+	onFakeTime(t, func(t *testing.T, q *quorum) {
+		var hasRefused atomic.Bool
+		for id, n := range q.nodes {
+			n.Respond = func(r kmsg.Request) kmsg.Response {
+				if hasRefused.Load() {
+					<-q.ctx.Done()
+					return nil
+				}
+				if r.Key() != kmsg.UpdateFeatures.Int16() {
+					return q.respond(id, r)
+				}
+				hasRefused.Store(true)
+				return &kmsg.UpdateFeaturesResponse{ErrorCode: kerr.InvalidUpdateVersion.Code, ErrorMessage: new("No.")}
+			}
+		}
+		got := q.line("--bootstrap-controller %s upgrade --feature group.version=10 --timeout 10m", q.addresses(1, 2, 3))
+		if got.exit != 1 || got.stdout != "Could not upgrade group.version to 10. No.\n" || got.took > 3*time.Second {
+			t.Errorf("%+v", got)
+		}
+	})
 }
