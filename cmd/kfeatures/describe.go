@@ -46,7 +46,7 @@ func (s *session) describe(ctx context.Context, o *describeOptions) error {
 	id := int32(client.AnyNode)
 	if o.nodeID.IsSet() {
 		var err error
-		id, err = cli.NodeID(o.nodeID.Value, o.nodeID.From)
+		id, err = s.NodeID(o.nodeID.Value, o.nodeID.From)
 		if err != nil {
 			return err
 		}

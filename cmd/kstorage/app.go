@@ -128,8 +128,9 @@ Example:
 			"status":     {optionCanStop, optionAllowDowntime, optionPlanElections, optionLostDisks},
 			"unregister": {optionForce, optionBrokerOnly},
 		},
-		Bare:    s.bareFiles(),
-		Logging: []string{"start"},
+		Bare:             s.bareFiles(),
+		TakesDirectories: []string{"check", "dump"},
+		Logging:          []string{"start"},
 	}
 }
 

@@ -169,11 +169,11 @@ func (s *session) findAction(actions []*urfave.Command, args []string) (*urfave.
 	case len(args) == 0:
 		return nil, cli.Usage("no action given; the actions are %s", strings.Join(names, ", "))
 	case s.Action == "":
-		e := cli.Usage("there is no action %q; the actions are %s", args[0], strings.Join(names, ", "))
+		e := cli.Usage("there is no action %s; the actions are %s", s.Shown(args[0]), strings.Join(names, ", "))
 		e.Fix = problem.DidYouMean(args[0], names)
 		return nil, e
 	case len(args) > 1:
-		e := cli.Usage("unrecognized arguments: %q", args[1])
+		e := cli.Usage("unrecognized arguments: %s", s.Shown(args[1]))
 		e.Fix = s.FixStray(args[1:])
 		return nil, e
 	}

@@ -126,7 +126,7 @@ func (s *session) parseRemoval(o *quorumOptions) (r client.Removal, err error) {
 	}
 	r.VoterChange = s.voterChange(o)
 	r.Unregister = o.unregister.On
-	r.NodeID, err = cli.NodeID(o.controllerID.Value, o.controllerID.From)
+	r.NodeID, err = s.NodeID(o.controllerID.Value, o.controllerID.From)
 	if err != nil {
 		return r, err
 	}

@@ -101,8 +101,8 @@ type statusValues struct {
 	lost     election.Lost
 }
 
-// parse reports all mistakes in the options at once.
-func (o *statusOptions) parse() (statusValues, error) {
+// parseStatus reports all mistakes in the options at once.
+func (s *session) parseStatus(o *statusOptions) (statusValues, error) {
 	var errs []error
 	count := func(option cli.Text) int {
 		n, err := strconv.Atoi(option.Value)
@@ -117,7 +117,7 @@ func (o *statusOptions) parse() (statusValues, error) {
 	values.Brokers = count(o.brokers)
 	values.minISR = count(o.minISR)
 	if o.canStop.IsSet() {
-		id, err := cli.NodeID(o.canStop.Value, o.canStop.From)
+		id, err := s.NodeID(o.canStop.Value, o.canStop.From)
 		errs = append(errs, err)
 		values.stopping = id
 	}
@@ -149,7 +149,7 @@ func (o *statusOptions) parseElections() (election.Lost, error) {
 }
 
 func (s *session) status(ctx context.Context, o *statusOptions) error {
-	values, err := o.parse()
+	values, err := s.parseStatus(o)
 	if err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func (s *session) unregister(ctx context.Context, o *unregisterOptions, args []s
 	if len(args) != 1 {
 		return cli.Usage("name one node id")
 	}
-	id, err := cli.NodeID(args[0], "ID")
+	id, err := s.NodeID(args[0], "ID")
 	if err := errors.Join(err, o.Check()); err != nil {
 		return err
 	}

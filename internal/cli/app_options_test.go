@@ -173,7 +173,7 @@ Options added by tool:
 }
 
 func TestFishCompletesOptionsOfTheApplication(t *testing.T) {
-	got, err := completion(featuresGrammar().App, nil, "fish")
+	got, err := new(Args).completion(featuresGrammar().App, nil, "fish")
 	want := `complete -c tool -n __fish_use_subcommand -l server -r
 complete -c tool -n __fish_use_subcommand -l controller -r
 complete -c tool -n __fish_use_subcommand -l version

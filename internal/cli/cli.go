@@ -10,7 +10,7 @@
 // into `command --name=value … -- argument …`, and adds the values of environment variables.
 // The option table is the application itself. Each option is bound to a field of its command's struct: see Option.
 //
-// For a call with a mistake, the files guess*.go work out what the user has meant, and call.go chooses its usage.
+// For a call with a mistake, the files guess*.go work out what the user has meant, and usage.go chooses its usage.
 package cli
 
 import (

@@ -121,10 +121,10 @@ func (o *ClusterOptions) Check() error {
 }
 
 // NodeID parses a node id. from names its option.
-func NodeID(text, from string) (int32, error) {
+func (a *Args) NodeID(text, from string) (int32, error) {
 	id, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || id < 0 {
-		return 0, Usage("the value of %s is not a node id, a number from 0 to %d: %q", from, math.MaxInt32, text)
+		return 0, Usage("the value of %s is not a node id, a number from 0 to %d: %s", from, math.MaxInt32, a.Shown(text))
 	}
 	return int32(id), nil
 }

@@ -29,7 +29,7 @@ func Completion(s *Session, choices Choices) *urfave.Command {
 			if ctx.NArg() != 1 {
 				return Usage("name one shell: %s", strings.Join(shells, ", "))
 			}
-			script, err := completion(ctx.App, choices, ctx.Args().First())
+			script, err := s.completion(ctx.App, choices, ctx.Args().First())
 			if err != nil {
 				return err
 			}
@@ -45,7 +45,7 @@ type completionResult struct {
 }
 
 // completion returns the script for a shell.
-func completion(app *urfave.App, choices Choices, shell string) (string, error) {
+func (a *Args) completion(app *urfave.App, choices Choices, shell string) (string, error) {
 	switch shell {
 	case "bash":
 		return bash(app, choices), nil
@@ -58,7 +58,7 @@ autoload -U +X bashcompinit && bashcompinit
 	case "fish":
 		return fish(app, choices), nil
 	}
-	return "", Usage("there is no completion for %s, only for %s", new(parser).shown(shell), strings.Join(shells, ", "))
+	return "", Usage("there is no completion for %s, only for %s", a.Shown(shell), strings.Join(shells, ", "))
 }
 
 // ofOption returns the words for the value of an option, or nil if the value is a file name.

@@ -62,7 +62,7 @@ func (p *parser) environment(table []option) *problem.Problem {
 		if o.switchOnly {
 			on, err := strconv.ParseBool(value)
 			if err != nil {
-				return Usage("the variable %s must be true or false, not %s", name, p.shown(value))
+				return Usage("the variable %s must be true or false, not %s", name, p.out.Shown(value))
 			}
 			if !on {
 				continue

@@ -23,11 +23,11 @@ func (p *parser) expand(args, open []string) ([]string, *problem.Problem) {
 			continue
 		}
 		if slices.Contains(open, name) {
-			return args, Usage("the argument file %s includes itself", p.shown(name))
+			return args, Usage("the argument file %s includes itself", p.out.Shown(name))
 		}
 		b, err := textfile.Read(name)
 		if err != nil {
-			e := Usage("cannot read the argument file %s: %s", p.shown(name), disk.Reason(err))
+			e := Usage("cannot read the argument file %s: %s", p.out.Shown(name), disk.Reason(err))
 			e.Fix = "an argument @FILE stands for the lines of FILE; if it is a value, write --option=@value"
 			return args, e
 		}
@@ -38,7 +38,8 @@ func (p *parser) expand(args, open []string) ([]string, *problem.Problem) {
 		lines := strings.SplitN(strings.TrimSuffix(text, "\n"), "\n", maxFileLines+1)
 		p.lines += len(lines)
 		if p.lines > maxFileLines {
-			return args, Usage("the argument file %s exceeds the limit of %d lines for all files", p.shown(name), maxFileLines)
+			return args, Usage("the argument file %s exceeds the limit of %d lines for all files",
+				p.out.Shown(name), maxFileLines)
 		}
 		p.out.secret = p.out.secret || slices.ContainsFunc(lines, mayHoldSecret)
 		expanded, e := p.expand(lines, append(open, name))

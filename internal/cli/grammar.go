@@ -26,6 +26,8 @@ type Grammar struct {
 	ArgumentFiles bool
 	// Bare has, for each command, the option whose value may also be its only argument.
 	Bare map[string]BareOption
+	// TakesDirectories has the commands whose arguments may be metadata directories. They must change nothing.
+	TakesDirectories []string
 	// Logging has the commands whose stderr is a log: see Session.JSONLines.
 	Logging []string
 	// Actions has, for a command whose argument is an action, the help of each action. The command itself has the
@@ -96,7 +98,7 @@ func (o option) word(value string) string {
 
 // table returns what the parser knows of each flag.
 func table(flags []urfave.Flag) []option {
-	var out []option
+	out := make([]option, 0, len(flags))
 	for _, f := range flags {
 		out = append(out, row(f))
 	}
@@ -104,9 +106,10 @@ func table(flags []urfave.Flag) []option {
 }
 
 func row(f urfave.Flag) option {
-	o := option{long: f.Names()[0], own: ownFlag(f)}
+	long, aliases := namesOf(f)
+	o := option{long: long, own: ownFlag(f)}
 	o.summary, _ = splitUsage(f)
-	for _, alias := range f.Names()[1:] {
+	for _, alias := range aliases {
 		if len(alias) == 1 {
 			o.short = alias
 		}
@@ -124,6 +127,19 @@ func row(f urfave.Flag) option {
 		o.list = true
 	}
 	return o
+}
+
+// namesOf returns the long name of a flag, and its aliases. Flag.Names runs a regular expression on each of them, which
+// would take most of the time of parsing.
+func namesOf(f urfave.Flag) (long string, aliases []string) {
+	switch f := f.(type) {
+	case *urfave.BoolFlag:
+		return f.Name, f.Aliases
+	case *urfave.StringFlag:
+		return f.Name, f.Aliases
+	}
+	names := f.Names()
+	return names[0], names[1:]
 }
 
 func ownFlag(f urfave.Flag) bool {

@@ -129,15 +129,15 @@ complete -c tool -n '__fish_seen_subcommand_from show' -l help -s h
 complete -c tool -n __fish_use_subcommand -l version
 complete -c tool -n __fish_use_subcommand -l help -s h
 `
-	if got, err := completion(helpGrammar().App, nil, "fish"); err != nil || got != fish {
+	if got, err := new(Args).completion(helpGrammar().App, nil, "fish"); err != nil || got != fish {
 		t.Errorf("%v, got\n%s\nwant\n%s", err, got, fish)
 	}
 	for _, shell := range shells {
-		if got, err := completion(helpGrammar().App, nil, shell); err != nil || !strings.Contains(got, "tool") {
+		if got, err := new(Args).completion(helpGrammar().App, nil, shell); err != nil || !strings.Contains(got, "tool") {
 			t.Errorf("%s: %v, %s", shell, err, got)
 		}
 	}
-	_, err := completion(helpGrammar().App, nil, "tcsh")
+	_, err := new(Args).completion(helpGrammar().App, nil, "tcsh")
 	if usage := (*problem.Problem)(nil); !errors.As(err, &usage) || usage.Err != errUsage ||
 		!strings.Contains(usage.What, `"tcsh"`) || !strings.Contains(usage.What, "bash, zsh, fish") {
 		t.Errorf("got %v", err)
@@ -146,11 +146,11 @@ complete -c tool -n __fish_use_subcommand -l help -s h
 
 // The test calls the completion function like bash does.
 func TestBashCompletes(t *testing.T) {
-	script, err := completion(helpGrammar().App, nil, "bash")
+	script, err := new(Args).completion(helpGrammar().App, nil, "bash")
 	if err != nil {
 		t.Fatal(err)
 	}
-	features, err := completion(featuresGrammar().App, nil, "bash")
+	features, err := new(Args).completion(featuresGrammar().App, nil, "bash")
 	if err != nil {
 		t.Fatal(err)
 	}

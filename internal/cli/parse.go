@@ -123,7 +123,7 @@ func (p *parser) command(word string) (*urfave.Command, *problem.Problem) {
 	found := match(p.App.Commands, word, func(c *urfave.Command) string { return c.Name }, ownCommand)
 	switch len(found) {
 	case 0:
-		e := Usage("there is no command %s; the commands are %s", p.shown(word), names(p.App.Commands, ", "))
+		e := Usage("there is no command %s; the commands are %s", p.out.Shown(word), names(p.App.Commands, ", "))
 		similar := problem.DidYouMean(word, strings.Fields(names(p.App.Commands, " ")))
 		e.Fix = cmp.Or(strings.Join(p.homesOf(word), "\n"), similar, foreignCommands[p.App.Name+" "+word])
 		if e.Fix == "" {
@@ -133,7 +133,7 @@ func (p *parser) command(word string) (*urfave.Command, *problem.Problem) {
 	case 1:
 		return found[0], nil
 	}
-	return nil, Usage("the command %s is ambiguous: %s", p.shown(word), names(found, " or "))
+	return nil, Usage("the command %s is ambiguous: %s", p.out.Shown(word), names(found, " or "))
 }
 
 // options parses the options of the application, up to the command, or those of a command, and adds those from the
@@ -188,7 +188,7 @@ func (p *parser) options(flags []urfave.Flag, takesArgs bool) *problem.Problem {
 			return err
 		}
 	}
-	if !takesArgs && len(p.args) > 0 {
+	if len(p.args) > 0 && (!takesArgs || slices.ContainsFunc(p.args, setsPassword)) {
 		return p.leftOver(known)
 	}
 	if missing := p.missing(own); missing != "" {
@@ -282,7 +282,7 @@ func (p *parser) unrecognized(known []option, word string) *problem.Problem {
 		})
 	}
 	ofCommand := func(c *urfave.Command) bool { return kafkaHasItIn(c.Flags) }
-	e := Usage("unrecognized arguments: %s", p.shown(word))
+	e := Usage("unrecognized arguments: %s", p.out.Shown(word))
 	switch {
 	case p.out.Command != "" && kafkaHasItIn(p.App.Flags):
 		// Many guides get this wrong. The sentence is that of kafka-features.
@@ -308,7 +308,7 @@ func (p *parser) unrecognized(known []option, word string) *problem.Problem {
 // take records an option. Its value is attached or the next argument.
 func (p *parser) take(o option, value string, hasValue bool) *problem.Problem {
 	if o.switchOnly && hasValue {
-		return Usage("the option %s takes no value, but %s was given", o.name(), p.shown(value))
+		return Usage("the option %s takes no value, but %s was given", o.name(), p.out.Shown(value))
 	}
 	switch o.long {
 	case optionHelp:
@@ -341,7 +341,7 @@ func (p *parser) noValue(o option) *problem.Problem {
 	e := Usage("the option %s needs a value", o.name())
 	e.Fix = FixEmptyVariable
 	if len(p.args) > 0 {
-		e.What += ", but " + p.shown(p.args[0]) + " follows it"
+		e.What += ", but " + p.out.Shown(p.args[0]) + " follows it"
 		e.Fix += fmt.Sprintf("\nif the value begins with a dash, write --%s=VALUE", o.long)
 	}
 	return e
@@ -350,11 +350,8 @@ func (p *parser) noValue(o option) *problem.Problem {
 // add records an option with its value. It refuses a credential that was meant for another option, before any message
 // can repeat it.
 func (p *parser) add(o option, value, from string) *problem.Problem {
-	key, _, _ := strings.Cut(value, "=")
-	isSetting := o.long == Override && strings.Contains(key, ".")
-	if o.long != AddScram && !isSetting && credential.MatchString(value) {
-		return Usage("the value of the option %s looks like a credential, which belongs to --%s",
-			o.name(), AddScram)
+	if err := p.out.checkMisplacedSecret(o, value); err != nil {
+		return err
 	}
 	if earlier, isRepeated := p.out.value(o.long); isRepeated {
 		switch {
@@ -362,7 +359,7 @@ func (p *parser) add(o option, value, from string) *problem.Problem {
 			value = earlier + "," + value
 		case slices.Contains(p.Single, o.long) && value != earlier:
 			return Usage("the option %s takes one value, but %s and %s were given",
-				o.name(), p.shown(earlier), p.shown(value))
+				o.name(), p.out.Shown(earlier), p.out.Shown(value))
 		}
 	}
 	if !o.list { // the last value counts

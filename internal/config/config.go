@@ -66,7 +66,7 @@ type property struct {
 	javaprops.Property               // Value is as the file has it
 	resolved           string        // Value after config providers
 	from               string        // its variable or fromOverride, and where config providers found it
-	concealed          bool          // part of resolved is from a file, and must not be shown
+	concealed          bool          // part of resolved is from a file or sets a password, and must not be shown
 	secret             func() string // returns a secret value, and Value and resolved are ""; no log prints a function
 	missing            error         // why a config provider has no value that only a running node needs
 }
@@ -249,7 +249,7 @@ func (l *loader) report(key string, p *problem.Problem) {
 	p.Where = l.place(given.Line)
 	if ok {
 		shown := printable(given.Value)
-		if isSecret(key) {
+		if isSecret(key) || SetsPassword(given.Value) {
 			shown = "(hidden)"
 		}
 		p.Where += ": " + key + "=" + shown

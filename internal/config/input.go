@@ -70,7 +70,7 @@ func (in Input) arguments() (words shell.Target) {
 		words = append(words, "--config-from-env")
 	}
 	for _, o := range in.Overrides {
-		if key, _, _ := strings.Cut(o, "="); !isSecret(strings.TrimSpace(key)) {
+		if key, value, _ := strings.Cut(o, "="); !isSecret(strings.TrimSpace(key)) && !SetsPassword(value) {
 			words = append(words, shell.Option(fromOverride, o)...)
 		}
 	}
@@ -93,7 +93,8 @@ func (l *loader) addInput(in Input, lines []javaprops.Property) error {
 		key, value, ok := strings.Cut(o, "=")
 		key = strings.TrimSpace(key)
 		if ok && key != "" {
-			l.add(property{Property: javaprops.Property{Key: key, Value: value}, resolved: value, from: fromOverride})
+			l.add(property{Property: javaprops.Property{Key: key, Value: value}, resolved: value, from: fromOverride,
+				concealed: SetsPassword(value)})
 			continue
 		}
 		shown := fmt.Sprintf("%q", o)

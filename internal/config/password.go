@@ -1,0 +1,44 @@
+package config
+
+import (
+	"regexp"
+	"strings"
+)
+
+// PasswordSettings returns the names of the settings that have Kafka's type password.
+func PasswordSettings() (names []string) {
+	for i := range settings {
+		if settings[i].kind == passwordKind {
+			names = append(names, settings[i].name)
+		}
+	}
+	return names
+}
+
+// NamesPassword reports whether a text has the name of a setting of the type password, with any prefix. It also knows
+// the name in the spelling of a variable or an option, such as KAFKA_SSL_KEYSTORE_KEY or --sasl-jaas-config.
+func NamesPassword(text string) bool { return hasPasswordName(text, "") }
+
+// SetsPassword is NamesPassword for a name that an equals sign follows.
+func SetsPassword(text string) bool { return hasPasswordName(text, "=") }
+
+func hasPasswordName(text, suffix string) bool {
+	text = strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(text))
+	for _, name := range PasswordSettings() {
+		if strings.Contains(text, name+suffix) {
+			return true
+		}
+	}
+	return false
+}
+
+// MayShow reports whether a message may repeat a value of a setting. The value must be a reference to a config
+// provider, or belong to a known setting that is no password. It must not set a password itself, as it does if several
+// settings were passed in one argument.
+func MayShow(key, value string) bool {
+	if _, isKnown := settingOf(key); !isKnown || SetsPassword(value) {
+		return false
+	}
+	// The shell's ${NAME:-default} is no such reference, and its default may be the password.
+	return !isSecret(key) || regexp.MustCompile(`^\$\{[\w.-]+:[^-=}][^}]*\}\s*$`).MatchString(value)
+}
