@@ -55,7 +55,9 @@ func (w *Watch) Add(q *Quorum) bool {
 	}
 	before := w.Last.now()
 	for r := range q.Replicas() {
-		if r.LastFetch > before {
+		// A fetch in the millisecond of the last description is new unless that description has shown it.
+		isJustAfter := r.LastFetch == before && w.lastFetch[r.key()] < before
+		if r.LastFetch > before || isJustAfter {
 			w.fetches[r.key()]++
 		}
 	}

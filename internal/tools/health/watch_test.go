@@ -55,3 +55,23 @@ func TestWatchSettles(t *testing.T) {
 		}
 	}
 }
+
+// A node that fetches in step with the descriptions may always do so just after one, in the same millisecond.
+func TestFetchInTheMillisecondOfADescription(t *testing.T) {
+	c := cluster{voters: ids(1, 2, 3)}
+	describe := func(now, lastFetch int64) *Quorum {
+		q := c.quorum(now)
+		q.Voters[2].LastFetch = lastFetch
+		return q
+	}
+	w := NewWatch(describe(1000, 500))
+	w.Add(describe(1000, 1000))
+	w.Add(describe(1500, 1000))
+	if w.IsUp(3) {
+		t.Error("one fetch has counted twice")
+	}
+	w.Add(describe(2000, 1500))
+	if !w.IsUp(3) {
+		t.Error("node 3 is down after two fetches")
+	}
+}
