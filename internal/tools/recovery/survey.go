@@ -21,6 +21,8 @@ type Survey struct {
 	outage *problem.Problem   // the cluster has no majority or no leader
 	silent []*problem.Problem // one for each voter that does not respond, in the order of Voters
 	empty  *problem.Problem   // the furthest copy has no records
+
+	silentIDs []int32 // the node id for each of silent
 }
 
 func newProblem(what, where, fix string) *problem.Problem {

@@ -73,6 +73,7 @@ func (s *Survey) checkVoters(describe Describe) []*problem.Problem {
 			s.silent = append(s.silent, newProblem(fmt.Sprintf("voter %d does not respond", v.NodeID),
 				strings.Join(failures, ", "),
 				"start it; if its address has changed, see docs/disaster-recovery.md"))
+			s.silentIDs = append(s.silentIDs, v.NodeID)
 		}
 	}
 
@@ -82,7 +83,7 @@ func (s *Survey) checkVoters(describe Describe) []*problem.Problem {
 		s.outage = newProblem(
 			fmt.Sprintf("the cluster has no majority: %d of %d voters do not respond", len(s.silent), len(s.Voters)),
 			s.furthest().Path,
-			"start them. If their disks are permanently lost, see docs/disaster-recovery.md")
+			fixNoMajority(nil))
 	case s.HasLeader:
 		return s.silent
 	case mayHaveLeader:
@@ -94,6 +95,18 @@ func (s *Survey) checkVoters(describe Describe) []*problem.Problem {
 				"if a majority has restarted on empty disks, see docs/disaster-recovery.md")
 	}
 	return slices.Concat([]*problem.Problem{s.outage}, s.brokerAhead(), s.silent)
+}
+
+// fixNoMajority is for a majority of silent voters, of which those in warned may not be safe to start.
+func fixNoMajority(warned []int32) string {
+	return startThem(warned) + ". If their disks are permanently lost, see docs/disaster-recovery.md"
+}
+
+func startThem(warned []int32) string {
+	if len(warned) == 0 {
+		return "start them"
+	}
+	return "see the warning about " + problem.Named("node", warned) + ", and start any others"
 }
 
 // isOtherQuorum reports whether the node at the address of v has bootstrapped a quorum of its own on a new disk.
