@@ -86,7 +86,7 @@ func TestWhyUnreached(t *testing.T) {
 		"neither connects":          {entry: "closed:1", advertised: "unknown:1"},
 		"a closed port":             {entry: "c1:1", advertised: "closed:1", fails: true},
 		"an unknown name":           {entry: "c1:1", advertised: "unknown:1", modules: "myhostname", fails: true},
-		"Java may resolve the name": {entry: "c1:1", advertised: "unknown:1", modules: "ldap", fails: !isLinux},
+		"Java may resolve the name": {entry: "c1:1", advertised: "unknown:1", modules: "ldap", fails: true},
 		"a silent first DNS server": {entry: "c1:1", advertised: "slow:1"},
 	} {
 		rootdir.FS = fstest.MapFS{"etc/nsswitch.conf": {Data: []byte("hosts: files dns " + c.modules)}}
@@ -104,8 +104,8 @@ func TestWhyUnreached(t *testing.T) {
 				return nodes.dial(ctx, address)
 			}
 			why := cluster.whyUnreached(t.Context(), addressing.Replacement{Listed: c.entry, Advertised: c.advertised})
-			if (why != "") != c.fails {
-				t.Errorf("%s: %q", name, why)
+			if (why.Reason != "") != c.fails || why.JavaMayResolve != (isLinux && c.modules == "ldap") {
+				t.Errorf("%s: %+v", name, why)
 			}
 		})
 	}

@@ -33,9 +33,17 @@ type DynamicStep struct {
 
 	// Unreached says why this machine does not connect to the advertised address of a voter, although it connects to
 	// the entry. Only ByName needs it.
-	Unreached map[int32]string
+	Unreached map[int32]Unreached
 	// Uncertified is true for a voter whose certificate is for the host of its entry, but not for the advertised one.
 	Uncertified map[int32]bool
+}
+
+// Unreached is why this machine does not connect to an address. The zero value means that no failure is known.
+type Unreached struct {
+	Reason string
+	// JavaMayResolve is set if a module of /etc/nsswitch.conf may know the name. That is no proof, because Fedora and
+	// Arch list such modules by default.
+	JavaMayResolve bool
 }
 
 // voters returns both addresses of each voter whose advertised address is known, in the order of the ids.
@@ -121,7 +129,7 @@ func (s DynamicStep) failure(r addressing.Replacement) string {
 	case r.IsLoopback():
 		return "a loopback address"
 	}
-	return s.Unreached[r.NodeID]
+	return s.Unreached[r.NodeID].Reason
 }
 
 // describe also names the voters whose address works on this machine, because that may be the machine's own name.
@@ -138,6 +146,12 @@ func (s DynamicStep) describe(doubtful []addressing.Replacement) string {
 	if slices.ContainsFunc(doubtful, func(r addressing.Replacement) bool { return s.Uncertified[r.NodeID] }) {
 		text += ". If neither the voters nor the brokers check host names in certificates, run this command with their " +
 			"settings instead: pass a voter's file with --config, and no --command-config"
+	}
+	if slices.ContainsFunc(doubtful, func(r addressing.Replacement) bool { return s.Unreached[r.NodeID].JavaMayResolve }) {
+		// A line on this machine alone would also pass a name that no node resolves, so the condition comes first.
+		text += ". Unlike Kafka, this program cannot load the modules of /etc/nsswitch.conf. Only if all nodes already " +
+			"resolve such a name, as getent hosts NAME shows on each, you can keep it: add it to /etc/hosts on " +
+			"this machine, so that the command can check it, and on each machine that runs a kstorage node"
 	}
 	return text
 }
