@@ -30,7 +30,7 @@ var record = flag.String("record", "", "record the API of this `checkout`, which
 var public = []string{"features", "metaprops", "checkpoint", "format"}
 
 // superseded are the names to which a later release gave another form, which its own recording guards.
-// docs/source-builds.md has the upgrade steps.
+// testdata/released/UPGRADING.md has the upgrade steps.
 var superseded = map[string][]string{
 	"0.1.0/features":   {"LatestProduction"},
 	"0.1.0/metaprops":  {"DirectoryIDError.ID", "Properties.DirectoryID"},
