@@ -38,6 +38,9 @@ func debianHost(t *testing.T, settings string) Options {
 		Dial:   func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED },
 		Listen: func(string) (net.Listener, error) { return memnet.NewListener(), nil },
 		Resolve: func(_ context.Context, _, host string) ([]netip.Addr, error) {
+			if host == "twice" { // it has Debian's line, and that of the node
+				return []netip.Addr{netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("127.0.1.1")}, nil
+			}
 			ip, err := netip.ParseAddr(hosts[host])
 			return []netip.Addr{ip}, err
 		},
@@ -50,6 +53,7 @@ func debianHost(t *testing.T, settings string) Options {
 func TestOwnAddress(t *testing.T) {
 	const (
 		public = "advertised.listeners=PLAINTEXT://k.example.com:9092,CONTROLLER://k.example.com:9093 "
+		twice  = "listeners=PLAINTEXT://twice:9092,CONTROLLER://twice:9093 "
 		list   = listKey + "="
 	)
 	for _, c := range []struct {
@@ -70,7 +74,12 @@ func TestOwnAddress(t *testing.T) {
 		{"the host's name is advertised", list + "k1.lan:9093,k2.lan:9093", false,
 			`k1.lan:9093 .*CONTROLLER://k1.lan:9093\n.* name k1, which resolves to the loopback address 127\.0\.1\.1`},
 		{"the host's name is bound", "listeners=PLAINTEXT://:9092,CONTROLLER://k1:9093 " + list + "k1:9093,k2.lan:9093",
-			false, `no other machine .* listens on k1, which resolves to .*127\.0\.1\.1.* write CONTROLLER://:9093\n`},
+			false, `no other machine .* listens on k1, which resolves to .*127\.0\.1\.1.*\nset listeners=`},
+		{"that name has two lines", twice + list + "twice:9093,k2.lan:9093", false,
+			`no other machine .*127\.0\.1\.1.*\nset listeners=PLAINTEXT://:9092,CONTROLLER://:9093 ` +
+				`and advertised.listeners=PLAINTEXT://twice:9092,CONTROLLER://twice:9093,`},
+		{"the other is on this machine", twice + list + "twice:9093,k1.lan:9094", false, "run the same command"},
+		{"the other does not resolve", twice + list + "twice:9093,k9:9093", false, "run the same command"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := debianHost(t, c.settings)

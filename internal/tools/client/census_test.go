@@ -14,22 +14,26 @@ import (
 	"kstorage/internal/tools/health"
 )
 
+// leaderless is a controller that knows no leader, for a user without CLUSTER_ACTION.
+func leaderless(t *testing.T) server {
+	apis := append([]int16{kmsg.Fetch.Int16()}, quorumAPIs...)
+	return speaks(t, apis, func(q kmsg.Request) (kmsg.Response, error) {
+		switch q.(type) {
+		case *kmsg.DescribeClusterRequest:
+			return clusterOf(-1), nil
+		case *kmsg.FetchRequest:
+			return errorcode.Response(q, kerr.ClusterAuthorizationFailed.Code, ""), nil
+		}
+		return q.ResponseKind(), nil
+	})
+}
+
 // A user without CLUSTER_ACTION sees no epoch. A registered controller that hangs delays the verdict only briefly.
 func TestStatusWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		apis := append([]int16{kmsg.Fetch.Int16()}, quorumAPIs...)
-		survivor := speaks(t, apis, func(q kmsg.Request) (kmsg.Response, error) {
-			switch q.(type) {
-			case *kmsg.DescribeClusterRequest:
-				return clusterOf(-1), nil
-			case *kmsg.FetchRequest:
-				return errorcode.Response(q, kerr.ClusterAuthorizationFailed.Code, ""), nil
-			}
-			return q.ResponseKind(), nil
-		})
 		hangs := func([]byte) []byte { return silence }
 		start := time.Now()
-		s, err := newTalk(t, network{"c1:1": survivor, "c2:1": hangs}, "c1:1", true).status(t.Context(), false)
+		s, err := newTalk(t, network{"c1:1": leaderless(t), "c2:1": hangs}, "c1:1", true).status(t.Context(), false)
 		want := []health.ControllerStatus{
 			{NodeID: 1, Address: "c1:1", State: health.Running, Epoch: -1},
 			{NodeID: 2, Address: "c2:1", State: health.Silent, Epoch: -1, Reason: "no response in time"},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security/kerberos"
 	"kstorage/internal/tools/remote"
@@ -112,7 +113,7 @@ func (c *connections) countIPs(ctx context.Context, address string) int {
 }
 
 // resolve returns an address for each server behind a name. A name with one IP address of each family, such as
-// localhost, is one server.
+// localhost, is one server. So is a machine's own name that also has Debian's line for 127.0.1.1.
 func (c *connections) resolve(ctx context.Context, address string) []string {
 	if c.countIPs(ctx, address) == 1 {
 		return []string{address}
@@ -128,8 +129,9 @@ func (c *connections) resolve(ctx context.Context, address string) []string {
 			v6 = append(v6, target)
 		}
 	}
+	isOwnName := len(v4) == 2 && addressing.IsLoopback(v4[0]) != addressing.IsLoopback(v4[1])
 	switch {
-	case len(v4) > 1:
+	case len(v4) > 1 && !isOwnName:
 		return v4
 	case len(v6) > 1:
 		return v6
