@@ -45,7 +45,7 @@ func ReadInput(path string, read textfile.RawReader) (Input, error) {
 	content, err := read(path)
 	if err != nil {
 		p := &problem.Problem{What: "cannot read the configuration: " + disk.Reason(err), Where: path, Err: err,
-			Fix: "pass the file that the node is started with"}
+			Fix: disk.FixRead(err, "pass the file that the node is started with")}
 		if path == "" {
 			p.What = "the name of the configuration file is empty"
 		}

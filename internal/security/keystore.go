@@ -28,6 +28,9 @@ func keyStore(get Lookup, w *warnings) ([]tls.Certificate, error) {
 	if s == nil {
 		return nil, err
 	}
+	if s.source != "" {
+		s.cut = cmp.Or(s.cut, cutPEM(get, "ssl.keystore.certificate.chain"))
+	}
 	var entries []entry
 	if s.pem {
 		entries, err = pemKey(append(s.data, "\n"+chain...))

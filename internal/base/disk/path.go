@@ -54,3 +54,12 @@ func Reason(err error) string {
 	}
 	return err.Error()
 }
+
+// FixRead returns the fix for a file that cannot be read: otherwise, unless the user lacks the permission.
+func FixRead(err error, otherwise string) string {
+	if errors.Is(err, fs.ErrPermission) {
+		// Root could read it too, but the server could not use the files that format then writes.
+		return "run the command as a user who may read that file, such as the server's user"
+	}
+	return otherwise
+}

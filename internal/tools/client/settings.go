@@ -58,7 +58,7 @@ func ReadSettings(path string, read textfile.RawReader) (s Settings, unknown []s
 		return s, nil, &problem.Problem{
 			What:  "cannot read the client's configuration",
 			Where: path + ": " + disk.Reason(err),
-			Fix:   "pass a properties file for Kafka clients, or remove the option",
+			Fix:   disk.FixRead(err, "pass a properties file for Kafka clients, or remove the option"),
 			Err:   err,
 		}
 	}
