@@ -48,6 +48,17 @@ func TestWhyRefused(t *testing.T) {
 	}
 }
 
+func TestUnmetRequirement(t *testing.T) {
+	elr := features.Level{Name: "eligible.leader.replicas.version", Level: 1}
+	// Level 40 is a newer Kafka's, and Confluent Server has none.
+	for level, isTooLow := range map[int16]bool{21: true, 22: true, 23: false, 40: false, 1262: false, 0: false} {
+		got := unmetRequirement(elr, []features.Level{{Name: features.MetadataVersionName, Level: level}})
+		if (got != "") != isTooLow {
+			t.Errorf("at metadata.version %d: %q", level, got)
+		}
+	}
+}
+
 // The result of a refused update does not wait long for the request that only its advice needs.
 func TestNodesHangAfterRefusal(t *testing.T) {
 	onFakeTime(t, func(t *testing.T, q *quorum) {
