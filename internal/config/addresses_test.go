@@ -130,18 +130,22 @@ func TestInitialVoterWarnings(t *testing.T) {
 	localHostName := func() string { return "kafka1.localdomain" }
 	wildcard := shipped.Controller.Without("advertised.listeners")
 	machines := map[int32]string{1: "kafka1:9093", 2: "kafka2:9093", 3: "kafka3:9093"}
+	fromZero := map[int32]string{0: "kafka1:9093", 1: "kafka2:9093", 2: "kafka3:9093"}
 	for name, c := range map[string]struct {
 		file    shipped.File
 		initial map[int32]string
 		want    string
 	}{
-		"no initial voters": {file: shipped.Server},
-		"standalone":        {shipped.Server, map[int32]string{1: "localhost:9093"}, ""},
-		"one machine":       {shipped.Server, map[int32]string{1: "kafka1:9093", 2: "kafka1:9095"}, ""},
-		"edited":            {shipped.Server.With(advertising("kafka1:9093")), machines, ""},
-		"warned before":     {shipped.Server.With(threeServers), machines, ""},
-		"advertised left":   {shipped.Server, machines, `F line 6: advertised.listeners: `},
-		"another voter's":   {shipped.Server.With(advertising("kafka2:9093")), machines, `the address of voter 2`},
+		"no initial voters":        {file: shipped.Server},
+		"standalone":               {shipped.Server, map[int32]string{1: "localhost:9093"}, ""},
+		"one machine":              {shipped.Server, map[int32]string{1: "kafka1:9093", 2: "kafka1:9095"}, ""},
+		"edited":                   {shipped.Server.With(advertising("kafka1:9093")), machines, ""},
+		"warned before":            {shipped.Server.With(threeServers), machines, ""},
+		"advertised left":          {shipped.Server, machines, `F line 6: advertised.listeners: `},
+		"another voter's":          {shipped.Server.With(advertising("kafka2:9093")), machines, `the address of voter 2`},
+		"the first of shifted ids": {shipped.Server.With(advertising("kafka1:9093")), fromZero, "list it with node.id=1:"},
+		"the last of shifted ids": {shipped.Server.With(advertising("kafka3:9093"), "node.id=3"), fromZero,
+			"list it with node.id=3:"},
 		"standalone with an entry": {shipped.StaticServer.With(movedPort, "controller.quorum.voters=1@localhost:19093"),
 			map[int32]string{1: "localhost:9093"}, `but listens on ":19093"`},
 
