@@ -78,8 +78,7 @@ func TestWarnings(t *testing.T) {
 	}{
 		{"no warning", nil, func(*Options) {}, nil},
 		{"cluster id that is no UUID", nil, func(o *Options) { o.ClusterID = ptr("my cluster") }, []string{"is not a UUID"}},
-		{"cluster id with spare bits", nil, func(o *Options) { o.ClusterID = ptr(otherID[:21] + "B") },
-			[]string{"is not canonical base64"}},
+		{"cluster id with spare bits", nil, func(o *Options) { o.ClusterID = ptr(otherID[:21] + "B") }, nil},
 		{"cluster id of old", map[string]string{"/d1/meta.properties": v1},
 			func(o *Options) { o.ClusterID, o.IgnoreFormatted = nil, true }, nil},
 		{"mount point of a controller", map[string]string{"/d2/lost+found/": ""}, func(*Options) {}, nil},

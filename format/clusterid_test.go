@@ -8,7 +8,8 @@ import (
 )
 
 func TestNewClusterID(t *testing.T) {
-	if first, second := NewClusterID(), NewClusterID(); !kafkaid.Canonical(first) || first == second {
+	first, second := NewClusterID(), NewClusterID()
+	if id, err := kafkaid.Parse(first); err != nil || kafkaid.String(id) != first || first == second {
 		t.Errorf("got %q and %q", first, second)
 	}
 }

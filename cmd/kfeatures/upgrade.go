@@ -24,7 +24,7 @@ func (s *session) upgradeCommand(cluster *cli.ClusterOptions) *urfave.Command {
 			"kfeatures --bootstrap-server ADDRESSES upgrade --release-version RELEASE [--dry-run]",
 		Flags: append(s.levelFlags(o, "raise"),
 			s.Switch(&o.latest, urfave.BoolFlag{Name: optionLatest, Category: own,
-				Usage: cli.Summary("The newest release that all nodes support.") +
+				Usage: cli.Summary("Use the newest release that all nodes support.") +
 					"Upgrade to the newest Kafka release that every registered node supports. The command plan " +
 					"shows what that would change."}),
 			s.Text(&o.atLeast, urfave.StringFlag{Name: optionAtLeast, Category: own,

@@ -74,7 +74,7 @@ func (s *session) describeAction(o *quorumOptions) *urfave.Command {
 				Usage: cli.Summary("Print a table of all replicas.") +
 					"Print a table of all nodes that replicate the metadata log."}),
 			s.Switch(&o.humanReadable, urfave.BoolFlag{Name: "human-readable",
-				Usage: cli.Summary("With --replication, print ages.") +
+				Usage: cli.Summary("With --replication: ages, not timestamps.") +
 					"With --replication, print times as an age, not as a timestamp."}),
 		},
 		Description: `Example:

@@ -48,13 +48,14 @@ func (s *session) statusCommand() *urfave.Command {
 				Usage: cli.Summary("Deprecated: use the command elect.") +
 					"Deprecated: use kstorage elect. With --partitions, also print its plan, and write files for " +
 					"Kafka's tools to `DIR`. These files drop replicas."}),
-			s.lostDisksFlag(&o.lostDisks, "With --plan-elections, declare"),
+			s.lostDisksFlag(&o.lostDisks, "Only with the deprecated --plan-elections.",
+				"With the deprecated --plan-elections, declare"),
 			s.Text(&o.canStop, urfave.StringFlag{Name: optionCanStop,
 				Usage: cli.Summary("Check whether this node can stop safely.") +
 					"Check whether the node with this `ID` can stop safely, instead of checking the health of " +
 					"the cluster."}),
 			s.Text(&o.minISR, urfave.StringFlag{Name: "min-insync-replicas",
-				Usage: cli.Summary("With --can-stop: assume this setting.") +
+				Usage: cli.Summary("With --can-stop: the brokers' own value.") +
 					"With --can-stop, assume that the brokers have min.insync.replicas=`N` in their " +
 					"configuration files. Default: ask the brokers."}),
 			s.Switch(&o.allowDowntime, urfave.BoolFlag{Name: optionAllowDowntime,

@@ -28,10 +28,10 @@ func (s *session) unregisterCommand() *urfave.Command {
 		UsageText: "kstorage unregister --bootstrap-controller ADDRESSES [--force | --broker-only] ID",
 		Flags: append(s.ClusterFlags(&o.ClusterOptions),
 			s.Switch(&o.force, urfave.BoolFlag{Name: optionForce,
-				Usage: cli.Summary("Even if the broker still has replicas.") +
+				Usage: cli.Summary("Unregister even a broker that has replicas.") +
 					"Unregister a broker even if it still has replicas."}),
 			s.Switch(&o.brokerOnly, urfave.BoolFlag{Name: optionBrokerOnly,
-				Usage: cli.Summary("Only the broker of a combined node.") +
+				Usage: cli.Summary("Unregister only a combined node's broker.") +
 					"Unregister only the broker of a combined node that has given up the broker role. Its " +
 					"controller may run, and may be a voter."}),
 			s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun,

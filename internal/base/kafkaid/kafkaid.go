@@ -54,12 +54,6 @@ func Parse(s string) (uuid.UUID, error) {
 	return id, nil
 }
 
-// Canonical reports whether s is an id in the form that String returns.
-func Canonical(s string) bool {
-	id, err := Parse(s)
-	return err == nil && String(id) == s
-}
-
 // Reserved reports whether Kafka reserves id for its own use. No directory can have such an id.
 func Reserved(id uuid.UUID) bool {
 	return binary.BigEndian.Uint64(id[:8]) == 0 && int64(binary.BigEndian.Uint64(id[8:])) < reservedBelow

@@ -41,19 +41,6 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestCanonical(t *testing.T) {
-	for text, want := range map[string]bool{
-		"AAAAAAAAAAAAAAAAAAAAAQ":   true,
-		"AAAAAAAAAAAAAAAAAAAAAR":   false,
-		"AAAAAAAAAAAAAAAAAAAAAQ==": false,
-		"my-cluster":               false,
-	} {
-		if got := Canonical(text); got != want {
-			t.Errorf("Canonical(%q) = %v, want %v", text, got, want)
-		}
-	}
-}
-
 func TestReserved(t *testing.T) {
 	low := func(n int64) (id uuid.UUID) {
 		for i := range 8 {
