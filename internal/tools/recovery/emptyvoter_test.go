@@ -122,7 +122,7 @@ func testEmptyVoters(t *testing.T, disks []diskState, isDynamic bool) {
 // advisesStart reports whether any fix says to start a silent voter.
 func advisesStart(problems []*problem.Problem, id int32) bool {
 	return slices.ContainsFunc(problems, func(p *problem.Problem) bool {
-		excepted, _, startsOthers := strings.Cut(p.Fix, "start any others")
+		_, excepted, startsOthers := strings.Cut(p.Fix, "start all except")
 		startsIt := strings.HasPrefix(p.What, fmt.Sprint("voter ", id)) && strings.HasPrefix(p.Fix, "start it")
 		isAmongOthers := startsOthers && !strings.Contains(excepted, fmt.Sprint(id))
 		return startsIt || isAmongOthers || strings.Contains(p.Fix, "start them")

@@ -77,9 +77,8 @@ func (s *Survey) checkVoters(describe Describe) []*problem.Problem {
 		}
 	}
 
-	majorityResponds := len(s.Voters)-len(s.silent) > len(s.Voters)/2
 	switch {
-	case len(s.silent) > 0 && !majorityResponds:
+	case s.lacksMajority():
 		s.outage = newProblem(
 			fmt.Sprintf("the cluster has no majority: %d of %d voters do not respond", len(s.silent), len(s.Voters)),
 			s.furthest().Path,
@@ -97,16 +96,23 @@ func (s *Survey) checkVoters(describe Describe) []*problem.Problem {
 	return slices.Concat([]*problem.Problem{s.outage}, s.brokerAhead(), s.silent)
 }
 
+func (s *Survey) lacksMajority() bool {
+	return len(s.silent) > 0 && len(s.Voters)-len(s.silent) <= len(s.Voters)/2
+}
+
 // fixNoMajority is for a majority of silent voters, of which those in warned may not be safe to start.
 func fixNoMajority(warned []int32) string {
-	return startThem(warned) + ". If their disks are permanently lost, see docs/disaster-recovery.md"
+	if len(warned) > 0 {
+		return startThem(warned) + ". If a majority has lost its data, see docs/disaster-recovery.md"
+	}
+	return "start them. If their disks are permanently lost, see docs/disaster-recovery.md"
 }
 
 func startThem(warned []int32) string {
 	if len(warned) == 0 {
 		return "start them"
 	}
-	return "see the warning about " + problem.Named("node", warned) + ", and start any others"
+	return "start all except " + problem.Named("voter", warned) + " (see the warning)"
 }
 
 // isOtherQuorum reports whether the node at the address of v has bootstrapped a quorum of its own on a new disk.
