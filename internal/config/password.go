@@ -23,7 +23,7 @@ func NamesPassword(text string) bool { return hasPasswordName(text, "") }
 func SetsPassword(text string) bool { return hasPasswordName(text, "=") }
 
 func hasPasswordName(text, suffix string) bool {
-	text = strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(text))
+	text = strings.NewReplacer("_", ".", "-", ".", " ", "").Replace(strings.ToLower(text))
 	for _, name := range PasswordSettings() {
 		if strings.Contains(text, name+suffix) {
 			return true

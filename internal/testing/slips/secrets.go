@@ -46,6 +46,7 @@ var secretSlips = []string{
 	"COMMAND|--override|KEY=|VALUE",
 	"CALL|--override KEY=VALUE",
 	"CALL|--override|node.id=1,KEY=VALUE",
+	"CALL|node.id=1 KEY = VALUE",
 
 	// The value only looks like a file or a reference.
 	"CALL|KEY=VALUE.properties",
