@@ -42,7 +42,7 @@ func TestNamesThatOnlyJavaMayResolve(t *testing.T) {
 			q.format(features.Baseline)
 			q.startAll()
 			got := step()
-			got.require(t, 1, "voter 3 at kafka3:9093 (this command cannot resolve that name)", "Only if all nodes")
+			got.require(t, 1, "voter 3 at kafka3:9093 (this command cannot resolve that name)", "on all nodes")
 			if strings.Count(got.stdout+got.stderr, "to /etc/hosts") != 1 {
 				t.Errorf("the way out is not said once: %+v", got)
 			}

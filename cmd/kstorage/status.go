@@ -55,7 +55,7 @@ func (s *session) statusCommand() *urfave.Command {
 					"Check whether the node with this `ID` can stop safely, instead of checking the health of " +
 					"the cluster."}),
 			s.Text(&o.minISR, urfave.StringFlag{Name: "min-insync-replicas",
-				Usage: cli.Summary("With --can-stop: the brokers' own value.") +
+				Usage: cli.Summary("With --can-stop: assume N as the default.") +
 					"With --can-stop, assume that the brokers have min.insync.replicas=`N` in their " +
 					"configuration files. Default: ask the brokers."}),
 			s.Switch(&o.allowDowntime, urfave.BoolFlag{Name: optionAllowDowntime,

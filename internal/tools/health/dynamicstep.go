@@ -149,9 +149,9 @@ func (s DynamicStep) describe(doubtful []addressing.Replacement) string {
 	}
 	if slices.ContainsFunc(doubtful, func(r addressing.Replacement) bool { return s.Unreached[r.NodeID].JavaMayResolve }) {
 		// A line on this machine alone would also pass a name that no node resolves, so the condition comes first.
-		text += ". Unlike Kafka, this program cannot load the modules of /etc/nsswitch.conf. Only if all nodes already " +
-			"resolve such a name, as getent hosts NAME shows on each, you can keep it: add it to /etc/hosts on " +
-			"this machine, so that the command can check it, and on each machine that runs a kstorage node"
+		text += ". Unlike Kafka, kstorage cannot load the modules of /etc/nsswitch.conf. Keep such a name only if " +
+			"getent hosts NAME resolves it on all nodes. In that case, add it to /etc/hosts on this machine, so that the " +
+			"command can check it. Each kstorage node needs that line too"
 	}
 	return text
 }
