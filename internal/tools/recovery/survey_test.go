@@ -385,3 +385,17 @@ func TestVotersOfAnotherCopy(t *testing.T) {
 		}
 	}
 }
+
+// Before a second recovery, the broker's directory has the snapshot of the first. Only its saved log has the topics.
+func TestBrokerAheadByARecovery(t *testing.T) {
+	for epoch, namesSavedLog := range map[int32]bool{3: false, 3 + storedlog.EpochJump: true} {
+		s := Compare([]*storedlog.Copy{
+			{NodeID: 1, Role: "controller", Epoch: 2, EndOffset: 10},
+			{NodeID: 4, Role: "broker", Epoch: epoch, EndOffset: 11},
+		}, nil)
+		fix := s.brokerAhead()[0].Fix
+		if strings.Contains(fix, "saved log") != namesSavedLog || !strings.HasSuffix(fix, "with --from") {
+			t.Errorf("epoch %d: %q", epoch, fix)
+		}
+	}
+}

@@ -140,5 +140,9 @@ func (s *Survey) brokerAhead() []*problem.Problem {
 	what := fmt.Sprintf("broker %d has %d more records than any controller here: "+
 		"it stops if the quorum continues without them", broker.NodeID, ahead)
 	fix := "if the other controllers are lost, pass this copy to " + shell.Kstorage("recover").String() + " with --from"
+	if storedlog.RecoveredBetween(s.Copies[i].Epoch, broker.Epoch) { // the copy lacks what that recovery has dropped
+		fix = `if this broker has stopped after a recovery, use its saved log, not this copy: see "If a broker stops ` +
+			`after the recovery" in docs/disaster-recovery.md` + "\notherwise, " + fix
+	}
 	return []*problem.Problem{newProblem(what, broker.Path, fix)}
 }
