@@ -26,7 +26,7 @@ func (p *planner) chooseDirectories() error {
 		}
 	}
 	if len(formatted) > 0 && !p.options.IgnoreFormatted && (len(p.Identified) == 0 || len(empty) > 0) {
-		e := &AlreadyFormattedError{Dir: formatted[0].Path, Unusable: p.Skipped}
+		e := &AlreadyFormattedError{Dir: formatted[0].Path, Unusable: p.Skipped, Hint: p.releaseHint()}
 		for _, d := range empty {
 			e.Unformatted = append(e.Unformatted, d.Path)
 		}

@@ -12,6 +12,7 @@ type AlreadyFormattedError struct {
 	Dir         string
 	Unformatted []string    // the directories that are not formatted yet
 	Unusable    []*DirError // the directories that cannot be formatted
+	Hint        string      // what to do if the files are for a newer release than Options.Server; otherwise ""
 }
 
 // Error returns Kafka's message, which entrypoints of containers look for.

@@ -75,7 +75,8 @@ func (p *planner) planRewrite() error {
 	if supported && o.Server.ReplaysZeroCheckpoint() {
 		// The other voters may have started from such a file. Their log then lacks the levels, and this node needs them.
 		p.warning("%s: its controllers start from it, but its other brokers never learn the metadata.version. "+
-			"If no controller has run yet, empty the directories of all controllers, and format them again", what)
+			"If no controller has run yet, empty the directories of all controllers, and format them again "+
+			"with --kafka-version %v. Otherwise see docs/format.md for the repair", what, o.Server)
 		return nil
 	}
 	if !o.Rewrite {
@@ -84,6 +85,16 @@ func (p *planner) planRewrite() error {
 		return nil
 	}
 	return p.chooseRewrite(stored, supported)
+}
+
+// releaseHint returns the warning of planRewrite for a run that is refused before that step, because the user may
+// have repeated the command to name the server's release. The caller must discard the plan.
+func (p *planner) releaseHint() string {
+	earlier := len(p.Warnings)
+	if p.chooseBootstrapFiles() != nil || p.planRewrite() != nil {
+		return ""
+	}
+	return strings.Join(p.Warnings[earlier:], "\n")
 }
 
 // mayHaveOutdatedServer reports whether the node has run, so that its server may have been upgraded since the operator

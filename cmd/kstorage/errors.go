@@ -49,6 +49,7 @@ func (s *session) explainOne(err error) error {
 		if len(e.Unformatted) > 0 {
 			p.Fix = "pass --ignore-formatted to format " + strings.Join(e.Unformatted, ", ")
 		}
+		p.Fix = join("\n", e.Hint, p.Fix)
 		var unusable []string
 		for _, d := range e.Unusable {
 			unusable = append(unusable, d.Error())
