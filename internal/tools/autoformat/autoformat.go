@@ -160,6 +160,9 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 	if err := n.Config.CheckControllerLists(); err != nil {
 		return Result{}, err
 	}
+	if err := n.refuseSharedAddress(); err != nil {
+		return Result{}, err
+	}
 	n.required = n.requiredCluster()
 	if n.required == "" {
 		if err := n.dirs.refusePartitions(); err != nil {
@@ -200,6 +203,19 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 		return Result{}, n.noPeersError()
 	}
 	return runRendezvous(ctx, bootstrapping, settings, state, Result{})
+}
+
+// refuseSharedAddress refuses a static voter that lists all others at its own address. It knows its peers only by their
+// addresses, so it could not join them, and would bootstrap a cluster alone.
+func (n *node) refuseSharedAddress() error {
+	if len(n.Config.QuorumVoters) < 2 || len(n.peers()) > 0 {
+		return nil
+	}
+	return &problem.Problem{
+		What:  "controller.quorum.voters: all voters have the same address, so this node cannot find the others",
+		Where: n.Config.Source("controller.quorum.voters"),
+		Fix:   "on all nodes, list each voter at its own host and port, where the others reach it; then run this again",
+	}
 }
 
 // requiredCluster returns the id of the only cluster that the node may join, as the servers have it, or "".

@@ -40,6 +40,7 @@
 //
 //	refuses  checkImage              the Kafka of the container image is too old
 //	refuses  CheckControllerLists    a list of controllers has a mistake that hides one of them
+//	refuses  refuseSharedAddress     all static voters have one address, so each would bootstrap alone
 //	refuses  refusePartitions        a directory has partitions, but no file or option names their cluster
 //	waits    refuseNewCluster        a controller is configured for a migration from ZooKeeper, so it only joins
 //	waits    whyJoinOnly             a controller only joins: it has a cluster id or old files, is no initial voter,

@@ -179,3 +179,18 @@ func TestJoiningControllerGetsFilesForTheClustersLevel(t *testing.T) {
 		})
 	}
 }
+
+// One other address is enough to find the cluster.
+func TestVoterThatSharesItsAddressStillJoins(t *testing.T) {
+	for list, want := range map[string]string{
+		"1@n1:9093,2@n2:9093,3@n1:9093": "joined",
+		"1@n1:9093,2@n2:9093,3@n2:9093": "joined",
+		"1@n1:9093,2@N1:9093,3@n1:9093": "error\n.*all voters have the same address",
+	} {
+		runOnFakeTime(t, list, func(t *testing.T) {
+			m := newMachine(t, "controller", "controller.quorum.voters="+list)
+			m.startLeader().voters = nil
+			m.expect(m.online(), want)
+		})
+	}
+}
