@@ -38,7 +38,7 @@ func FixOwner(fsys disk.FS, dir string) string {
 		return fmt.Sprintf("check that %s is this node's log directory, because its entry %s may not be Kafka's. "+
 			"If it is the log directory, give user id %s the directory and Kafka's files in it, but no other files",
 			dir, o.foreign[0].Name(), user)
-	case o.mayHaveKafka:
+	case o.mayHaveKafka || o.isPending:
 		return "run as root: " + chownAll(user, dir)
 	}
 	return "run as root: " + createFor(user, dir)

@@ -54,6 +54,7 @@ func TestFixOwnerChangesOnlyKafkaFiles(t *testing.T) {
 	}{
 		{"empty", disk.OS, "", "./"},
 		{"only Kafka", disk.OS, kafka + ".lock cleaner-offset-checkpoint", "-R ./"},
+		{"an interrupted --auto", disk.OS, AutoPendingName, "-R ./"},
 		{"unlisted", unlisted{disk.OS}, kafka + "pg/base", "./"},
 		{"new volume", disk.OS, "lost+found/1", "./kafka/"},
 		{"foreign directory", disk.OS, "pg/base", noCommand},
@@ -130,6 +131,9 @@ func TestNoNewLogDirectoryInPlaceOfKafkaFiles(t *testing.T) {
 	for files, want := range map[string]string{
 		"pg/base":                           "use a new subdirectory",
 		"lost+found/1 pg/base":              "use a new subdirectory",
+		"auto-format.pending pg/base":       "use a new subdirectory",
+		"auto-format.pending.tmp pg/base":   "use a new subdirectory",
+		"auto-format.pending lost+found/1":  "use a new subdirectory",
 		"lost+found/1 meta.properties":      "move it",
 		"lost+found/1 orders-0/0.log":       "move it",
 		"lost+found/1 data/meta.properties": "if the node's files are in a subdirectory",

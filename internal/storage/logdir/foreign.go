@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strings"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
@@ -29,6 +30,7 @@ const (
 type occupants struct {
 	unreadable   bool
 	mayHaveKafka bool
+	isPending    bool          // `format --auto` has begun here, which does not show that a node has used the directory
 	foreign      []fs.DirEntry // the entries that are not known to be Kafka's
 }
 
@@ -39,6 +41,10 @@ func readOccupants(fsys disk.FS, dir string) occupants {
 	}
 	var o occupants
 	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), AutoPendingName) { // also its temporary file
+			o.isPending = true
+			continue
+		}
 		if isKafkaName(entry.Name()) {
 			o.mayHaveKafka = true
 			continue
