@@ -116,10 +116,7 @@ func TestStepWithAHiddenVoter(t *testing.T) {
 	both := slices.Concat(ipAddresses, threeMachines)
 	withCertifiedVoters(t, ipAddresses, threeMachines, both, func(t *testing.T, q *realQuorum, option string) {
 		const hidden = 2
-		for _, v := range q.voters[1:] { // so that voter 1 wins the election
-			v.configure("controller.quorum.election.timeout.ms=60000")
-		}
-		q.startAll()
+		q.startWithFirstAsLeader()
 		reachable := time.Now().Add(1500 * time.Millisecond)
 		dial := func(ctx context.Context, address string) (net.Conn, error) {
 			if address == ipAddresses[hidden] || address == threeMachines[hidden] {

@@ -51,6 +51,8 @@ var defaultDialer Dialer
 type Dialer struct {
 	Lookup  func(ctx context.Context, network, host string) ([]netip.Addr, error) // nil: net.DefaultResolver
 	Connect DialFunc                                                              // to an IP address; nil: TCP
+	// KeepSlow is how long the addresses of a name stay in use if their lookup has taken more than a second.
+	KeepSlow time.Duration
 
 	mu    sync.Mutex
 	names map[string]*hostName // by host:port
@@ -133,6 +135,7 @@ func (d *Dialer) lookUp(n *hostName, host string) {
 	if lookup == nil {
 		lookup = net.DefaultResolver.LookupNetIP
 	}
+	start := time.Now()
 	ips, err := lookup(context.Background(), "ip", host)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -142,6 +145,9 @@ func (d *Dialer) lookUp(n *hostName, host string) {
 	})
 	n.backoff = nextBackoff(n.backoff)
 	n.ips, n.err, n.expires = ips, err, time.Now().Add(n.backoff)
+	if err == nil && time.Since(start) > time.Second {
+		n.expires = n.expires.Add(d.KeepSlow)
+	}
 	close(n.running)
 	n.running = nil
 }

@@ -2,9 +2,11 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/wire"
@@ -25,7 +27,8 @@ type connections struct {
 func newConnections(o *Options) *connections {
 	c := &connections{options: o, clients: map[string]*remote.Client{}}
 	if o.Dial == nil {
-		c.dialer = new(wire.Dialer)
+		// A slow lookup before each request would use up the timeout. Java keeps every name for this long.
+		c.dialer = &wire.Dialer{KeepSlow: 30 * time.Second}
 		o.Dial = c.dialer.Dial
 	}
 	return c
@@ -93,6 +96,26 @@ func (c *connections) dial(ctx context.Context, address string) (net.Conn, error
 		return kerberos.CanonicalName(ctx, net.DefaultResolver, peer.AddrPort().Addr())
 	}
 	return wire.WithCanonicalName(conn, lookUp), nil
+}
+
+// afterLookup runs a probe of an address within a limit that leaves out the lookup of its name. The limit is meant for
+// a firewall, and a resolver needs longer if its first server is down. Only the resolver and ctx limit the lookup.
+func (c *connections) afterLookup(
+	ctx context.Context, address string, limit time.Duration, probe func(context.Context) error,
+) error {
+	for {
+		if c.dialer != nil {
+			c.dialer.Resolve(ctx, address) // the dialer keeps the result for a moment, so the probe reports a failure
+		}
+		limited, cancel := context.WithTimeout(ctx, limit)
+		err := probe(limited)
+		// The probe begins a lookup itself if that result has just expired, or if the caller has its own dialer.
+		isStillResolving := errors.As(err, new(*net.DNSError)) && remote.Expired(limited)
+		cancel()
+		if !isStillResolving || remote.Expired(ctx) {
+			return err
+		}
+	}
 }
 
 // needsCanonicalName reports whether TLS and SASL must know the own name of the node at an address.

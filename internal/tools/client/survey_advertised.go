@@ -84,17 +84,18 @@ func (c *Cluster) askLeadersEntry(ctx context.Context, q *health.Quorum) evidenc
 	if leader.Address == "" {
 		return unknown
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(probeTimeout, c.Remaining()/4))
-	defer cancel()
 	o := c.connections.remoteOptions()
 	o.Secure = nil
 	client := remote.NewClient(leader.Address, o)
 	defer client.Close()
-	described, err := client.DescribeCluster(ctx, remote.Controller)
-	if err != nil || described.ClusterID != q.ClusterID {
+	limit := min(probeTimeout, c.Remaining()/4)
+	err := c.connections.afterLookup(ctx, leader.Address, limit, func(ctx context.Context) (err error) {
+		leader.cluster, err = client.DescribeCluster(ctx, remote.Controller)
+		return err
+	})
+	if err != nil || leader.cluster.ClusterID != q.ClusterID {
 		return unknown
 	}
-	leader.cluster = described
 	return evidence.Of(advertisedIn(leader, entries))
 }
 

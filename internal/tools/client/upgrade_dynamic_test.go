@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net"
+	"net/netip"
 	"runtime"
 	"slices"
 	"strings"
@@ -170,5 +171,96 @@ func TestWhichLooksHoldBackTheStep(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// resolveSlowly gives a client the dialer of the commands, with lookups that take this long. The name c1 leads to that
+// node, hidden leads to a firewall, and no other name resolves. Brokers need no lookup.
+func resolveSlowly(c *Cluster, nodes network, lookupTime time.Duration) {
+	ips := map[string]string{"c1": "10.0.0.1", "hidden": "10.0.0.2"}
+	c.connections.dialer = &wire.Dialer{
+		Lookup: func(_ context.Context, _, host string) ([]netip.Addr, error) {
+			time.Sleep(lookupTime)
+			if ips[host] == "" {
+				return nil, &net.DNSError{Name: host, IsNotFound: true}
+			}
+			return []netip.Addr{netip.MustParseAddr(ips[host])}, nil
+		},
+		Connect: func(ctx context.Context, address string) (net.Conn, error) {
+			if address == ips["hidden"]+":1" {
+				<-ctx.Done()
+			}
+			if !wire.Sleep(ctx, 200*time.Millisecond) {
+				return nil, ctx.Err()
+			}
+			return nodes.dial(ctx, "c1:1")
+		},
+	}
+	c.options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+		if strings.HasPrefix(address, "b") {
+			return nodes.dial(ctx, address)
+		}
+		return c.connections.dialer.Dial(ctx, address)
+	}
+}
+
+// A lookup may also end just before the limit of a probe, or wait for two name servers.
+func TestProbesOfTheStepWaitForTheLookup(t *testing.T) {
+	for _, lookupTime := range []time.Duration{0, probeTimeout - time.Millisecond, 5 * time.Second, 11 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			defer time.Sleep(lookupTime) // a lookup outlives its probe
+			m := newModel(t)
+			nodes := advertisingLast(m, "localhost", new(atomic.Int32))
+			newClient := func() *Cluster {
+				c := m.client(nodes, "b4:1")
+				resolveSlowly(c, nodes, lookupTime)
+				return c
+			}
+			isUnreached := func(entry, advertised string) bool {
+				r := addressing.Replacement{Listed: entry, Advertised: advertised}
+				return newClient().whyUnreached(t.Context(), r).Reason != ""
+			}
+			if !isUnreached("c1:1", "unknown:1") || isUnreached("c1:1", "c1:2") {
+				t.Errorf("%v: an unknown name passes, or a good one fails", lookupTime)
+			}
+			start := time.Now()
+			if isUnreached("hidden:1", "unknown:1") || time.Since(start) != lookupTime+probeTimeout {
+				t.Errorf("%v: a voter behind a firewall fails, or takes %v", lookupTime, time.Since(start))
+			}
+			step, err := newClient().askStep(t.Context(), health.ByName)
+			if err != nil || !strings.Contains(step.Obstacle(), "voter 3 at localhost:1") {
+				t.Errorf("%v: the client of a broker sees %+v, %v", lookupTime, step, err)
+			}
+		})
+	}
+}
+
+// The step needs each name many times. A quick lookup is repeated, because the name may have moved.
+func TestCommandsKeepOnlySlowLookups(t *testing.T) {
+	for name, c := range map[string]struct {
+		lookupTime, pause time.Duration
+		err               error
+		want              int
+	}{
+		"slow":             {lookupTime: 5 * time.Second, pause: 29 * time.Second, want: 1},
+		"slow, but old":    {lookupTime: 5 * time.Second, pause: 31 * time.Second, want: 2},
+		"slow, but failed": {lookupTime: 5 * time.Second, pause: time.Second, err: new(net.DNSError), want: 2},
+		"quick":            {lookupTime: 100 * time.Millisecond, pause: time.Second, want: 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			lookups := 0
+			dialer := NewCluster(Options{}).connections.dialer
+			dialer.Lookup = func(context.Context, string, string) ([]netip.Addr, error) {
+				lookups++
+				time.Sleep(c.lookupTime)
+				return []netip.Addr{netip.IPv6Loopback()}, c.err
+			}
+			dialer.Resolve(t.Context(), "c1:1")
+			time.Sleep(c.pause)
+			dialer.Resolve(t.Context(), "c1:1")
+			if lookups != c.want {
+				t.Errorf("%s: %d lookups, want %d", name, lookups, c.want)
+			}
+		})
 	}
 }
