@@ -288,3 +288,21 @@ func TestJoiningControllerThatLeavesTheList(t *testing.T) {
 		}
 	})
 }
+
+// Without a leader, the command cannot see that the quorum is dynamic already.
+func TestDynamicQuorumIsNotCalledStatic(t *testing.T) {
+	const upgrade = "upgrade --release-version 4.4 --timeout 10s"
+	withShippedVoters(t, threeMachines, threeMachines, func(t *testing.T, q *realQuorum) {
+		q.format(features.Baseline)
+		q.startAll()
+		run := func() outcome { return q.voters[0].kfeatures(threeMachines, upgrade) }
+		run().require(t, 0, stepWarning+"\n")
+		if got := run(); strings.Contains(got.stderr, "WARNING") {
+			t.Errorf("a dynamic quorum with a leader gets a warning: %+v", got)
+		}
+		q.voters[1].stop()
+		q.voters[2].stop()
+		time.Sleep(10 * time.Second)
+		run().require(t, 1, "kraft.version=1 cannot be undone: if the quorum is still static, it becomes dynamic")
+	})
+}

@@ -182,6 +182,9 @@ func addressChange(r addressing.Replacement, failure string) string {
 // them.
 func (s DynamicStep) Warning(l features.Level) string {
 	oneWay := l.String() + " cannot be undone: it makes the static quorum dynamic"
+	if len(s.Entries) == 0 { // no leader has shown that the quorum is static
+		oneWay = l.String() + " cannot be undone: if the quorum is still static, it becomes dynamic"
+	}
 	reach := oneWay + ". The nodes then reach the voters at their advertised addresses"
 	if s.Advertised.IsUnknown() {
 		return fmt.Sprintf("%s, which this command cannot see. Each voter needs its own, at which all nodes reach it, "+
