@@ -10,3 +10,8 @@ const AnonymousCaveat = "if that user is User:ANONYMOUS, set up authentication i
 // FixAnonymousController is the advice for a controller that is Anonymous, and no super user.
 const FixAnonymousController = "Require authentication on the controller listener, and add its user to super.users " +
 	"of all controllers. Do not add User:ANONYMOUS, because " + anonymousRisk
+
+// FixNamelessController is the advice for a controller whose certificate maps to the empty name.
+const FixNamelessController = "The controller's principal has an empty name, so correct " +
+	"ssl.principal.mapping.rules, or give its certificate a subject. " +
+	"Do not list an empty name in super.users, because clients may get that name too"

@@ -59,7 +59,8 @@ func Reason(err error) string {
 func FixRead(err error, otherwise string) string {
 	if errors.Is(err, fs.ErrPermission) {
 		// Root could read it too, but the server could not use the files that format then writes.
-		return "run the command as a user who may read that file, such as the server's user"
+		return "run the command as a user who may read that file, such as the server's user. " +
+			"If this is that user, let it read the file and enter the parent directories, but give no other user access"
 	}
 	return otherwise
 }

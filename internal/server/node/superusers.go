@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"strings"
 
 	"kstorage/internal/security"
 )
@@ -10,6 +11,9 @@ import (
 func fixSuperUser(principal security.Principal) string {
 	if principal == security.Anonymous {
 		return security.FixAnonymousController
+	}
+	if strings.TrimSpace(principal.Name) == "" {
+		return security.FixNamelessController
 	}
 	return "Add its user to super.users of all controllers"
 }

@@ -15,3 +15,11 @@ func TestAnonymousIsNotAdvisedAsSuperUser(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyNameIsNotAdvisedAsSuperUser(t *testing.T) {
+	for name, want := range map[string]string{"": "an empty name", " ": "an empty name", "node": "Add its user"} {
+		if fix := fixSuperUser(security.Principal{Type: "User", Name: name}); !strings.Contains(fix, want) {
+			t.Errorf("%q: %s", name, fix)
+		}
+	}
+}

@@ -91,6 +91,8 @@ func (n Node) fixSuperUsers(principal security.Principal) string {
 		return security.FixAnonymousController
 	case n.mayHavePassword(principal.Name):
 		return "Check the username of its LoginModule, and add it as User:NAME " + where
+	case javatext.Trim(principal.Name) == "":
+		return security.FixNamelessController
 	case strings.Contains(principal.Name, ";"):
 		return "Its name has a semicolon, which separates the entries, so give the controller another principal"
 	}

@@ -162,6 +162,8 @@ func TestSuperUsersWithCertificates(t *testing.T) {
 		{"super.users=User:admin,User:CN=node", "with semicolons"},
 		{rules + "RULE:^CN=(.*)$/$1/U\nsuper.users=User:CN=node", "Add User:NODE to"},
 		{own + rules + "RULE:^CN=(.*)$/$1/\nsuper.users=User:node", ""},
+		{rules + "RULE:^CN=(.*)$//", "has an empty name, so correct ssl.principal.mapping.rules"},
+		{rules + "RULE:^CN=(.*)$/ /", "has an empty name"}, // Kafka trims the entries of super.users
 		{rules + "RULE:^OU=(.*)$/$1/", ""},
 		{rules + "RULE:^CN=(?=n)(.*)$/$1/", ""}, // only Java has lookahead
 		{"ssl.keystore.location=acme.pem", "Add " + acme + " to"},
