@@ -9,6 +9,7 @@ import (
 	"kstorage/internal/base/hostport"
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
@@ -89,6 +90,8 @@ func (c *Cluster) askLeadersEntry(ctx context.Context, q *health.Quorum) evidenc
 	client := remote.NewClient(leader.Address, o)
 	defer client.Close()
 	limit := min(probeTimeout, c.Remaining()/4)
+	ctx, cancel := context.WithTimeout(ctx, wire.DialTimeout+limit) // a firewall may hide all name servers too
+	defer cancel()
 	err := c.connections.afterLookup(ctx, leader.Address, limit, func(ctx context.Context) (err error) {
 		leader.cluster, err = client.DescribeCluster(ctx, remote.Controller)
 		return err

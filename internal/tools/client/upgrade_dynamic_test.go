@@ -88,6 +88,9 @@ func TestWhyUnreached(t *testing.T) {
 		"a closed port":             {entry: "c1:1", advertised: "closed:1", fails: true},
 		"an unknown name":           {entry: "c1:1", advertised: "unknown:1", modules: "myhostname", fails: true},
 		"Java may resolve the name": {entry: "c1:1", advertised: "unknown:1", modules: "ldap", fails: true},
+		"no name server responds":   {entry: "silent:1", advertised: "silent:1", fails: true},
+		"only the entry needs one":  {entry: "silent:1", advertised: "c2:1"},
+		"an unknown entry":          {entry: "unknown:1", advertised: "closed:1"},
 		"a silent first DNS server": {entry: "c1:1", advertised: "slow:1"},
 	} {
 		rootdir.FS = fstest.MapFS{"etc/nsswitch.conf": {Data: []byte("hosts: files dns " + c.modules)}}
@@ -99,6 +102,8 @@ func TestWhyUnreached(t *testing.T) {
 				switch {
 				case address == "unknown:1":
 					return nil, &net.DNSError{Name: "unknown", IsNotFound: true}
+				case address == "silent:1":
+					return nil, &net.DNSError{Name: "silent", IsTimeout: true}
 				case address == "slow:1" && wire.Sleep(ctx, 5*time.Second):
 					return nodes.dial(ctx, "c1:1")
 				}
@@ -233,6 +238,23 @@ func TestProbesOfTheStepWaitForTheLookup(t *testing.T) {
 			}
 		})
 	}
+}
+
+// With several search domains and no name server, a lookup outlasts the command.
+func TestClientOfBrokerNeedsNoNameServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const lookupTime = 80 * time.Second
+		defer time.Sleep(lookupTime)
+		m := newModel(t)
+		nodes := advertisingLast(m, "c3", new(atomic.Int32))
+		c := m.client(nodes, "b4:1")
+		resolveSlowly(c, nodes, lookupTime)
+		for range 2 {
+			if step, err := c.askStep(t.Context(), health.WithRelease); err != nil || !step.Advertised.IsUnknown() {
+				t.Errorf("got %+v, %v", step, err)
+			}
+		}
+	})
 }
 
 // The step needs each name many times. A quick lookup is repeated, because the name may have moved.
