@@ -24,10 +24,13 @@ func (p *planner) checkLocks() error {
 
 // lock keeps other runs of format out of the directories that exist. It also keeps a running node out, except from the
 // formatted directories if the run only adds data directories: playbooks format a new disk before they restart.
+//
+// A run holds the lock of a directory only while it holds those before it. Otherwise two runs could keep each other
+// out, and neither would format the node.
 func (p *Plan) lock() (release func(), failed *DirError) {
 	var held []func()
 	release = func() {
-		for _, r := range held {
+		for _, r := range slices.Backward(held) {
 			r()
 		}
 	}
@@ -35,16 +38,22 @@ func (p *Plan) lock() (release func(), failed *DirError) {
 	for _, d := range p.Format {
 		dirs = append(dirs, d.Path)
 	}
+	afterMissing := false
 	for _, dir := range dirs {
 		lock := logdir.Lock
-		if p.onlyAddsDataDirectories() && !p.formats(dir) {
+		switch {
+		case p.onlyAddsDataDirectories() && !p.formats(dir):
 			lock = logdir.LockBesideNode
+		case afterMissing && !p.applied: // Apply creates the missing directory, and then takes all locks
+			lock = logdir.LockOutNode
 		}
 		unlock, err := lock(p.disk, dir)
 		switch {
 		case err == nil:
 			held = append(held, unlock)
-		case !errors.Is(err, fs.ErrNotExist):
+		case errors.Is(err, fs.ErrNotExist):
+			afterMissing = true
+		default:
 			release()
 			return nil, &DirError{DirError: err, Dir: dir}
 		}

@@ -63,10 +63,9 @@ func syncEarlierEntry(fsys disk.FS, dir string) error {
 // Lock keeps other processes out of a directory: a running node, which locks LockFile, and a run of format, which does
 // not create that file and locks the directory itself.
 func Lock(fsys disk.FS, dir string) (release func(), failed *metaprops.DirError) {
-	name := disk.Join(dir, LockFile)
-	node, err := fsys.Lock(name)
-	if err != nil {
-		return nil, &metaprops.DirError{Op: "lock", Path: name, Err: err}
+	node, failed := LockOutNode(fsys, dir)
+	if failed != nil {
+		return nil, failed
 	}
 	format, err := fsys.LockDir(dir)
 	if err != nil {
@@ -74,6 +73,16 @@ func Lock(fsys disk.FS, dir string) (release func(), failed *metaprops.DirError)
 		return nil, &metaprops.DirError{Op: "lock", Path: dir, Err: err}
 	}
 	return func() { format(); node() }, nil
+}
+
+// LockOutNode is the part of Lock that keeps a running node out.
+func LockOutNode(fsys disk.FS, dir string) (release func(), failed *metaprops.DirError) {
+	name := disk.Join(dir, LockFile)
+	release, err := fsys.Lock(name)
+	if err != nil {
+		return nil, &metaprops.DirError{Op: "lock", Path: name, Err: err}
+	}
+	return release, nil
 }
 
 // LockBesideNode is Lock for a run of format that changes nothing in the directory, so a running node is no obstacle.

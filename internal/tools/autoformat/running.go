@@ -19,7 +19,7 @@ func findRunningServer(plan *format.Plan) *format.DirError {
 	for _, dir := range plan.Formatted {
 		release, failed := logdir.Lock(disk.OS, dir)
 		if failed == nil {
-			release()
+			defer release() // in reverse order, as in format, so that two runs do not keep each other out
 		} else if errors.Is(failed, disk.ErrLocked) {
 			return &format.DirError{DirError: failed, Dir: dir}
 		}
