@@ -231,8 +231,13 @@ func (st *Storage) list() error {
 func (st *Storage) lockAll() error {
 	var errs []error
 	for _, d := range st.dirs {
-		if info, err := st.fs.Stat(d.Path); err == nil && info.IsDir() { // read reports the others
-			errs = append(errs, st.lock(d))
+		if info, err := st.fs.Stat(d.Path); err != nil || !info.IsDir() {
+			continue // read reports it
+		}
+		err := st.lock(d)
+		errs = append(errs, err)
+		if errors.Is(err, disk.ErrLocked) {
+			break // the holder may be starting too, and would fail at a lock that this process takes next
 		}
 	}
 	return errors.Join(errs...)
