@@ -8,7 +8,7 @@ import (
 	"kstorage/internal/storage/logdir"
 )
 
-// checkLocks checks that no other process uses the directories.
+// checkLocks finds a running node, and most other runs of format, before anything is written.
 func (p *planner) checkLocks() error {
 	if !p.writes() {
 		return nil
@@ -25,8 +25,8 @@ func (p *planner) checkLocks() error {
 // lock keeps other runs of format out of the directories that exist. It also keeps a running node out, except from the
 // formatted directories if the run only adds data directories: playbooks format a new disk before they restart.
 //
-// A run holds the lock of a directory only while it holds those before it. Otherwise two runs could keep each other
-// out, and neither would format the node.
+// If a run held a later directory without the first one, two runs could keep each other out, and neither would format
+// the node. So the locks are released in reverse order, and after a missing directory, a plan only looks for a node.
 func (p *Plan) lock() (release func(), failed *DirError) {
 	var held []func()
 	release = func() {
