@@ -41,18 +41,6 @@ func mustOpen(t *testing.T, fsys disk.FS, s Config) *Storage {
 	return st
 }
 
-// Of two starts at the same moment, the one that loses the first directory must leave the second one to the winner.
-func TestStartEndsAtFirstDirectoryInUse(t *testing.T) {
-	d := files{"/d1/": "", "/d2/": ""}.disk(t)
-	_, _, err := openOn(crashdisk.WithFaults(d, faults{"Lock /d1/.lock": disk.ErrLocked}), brokerOn("/d1", "/d2"))
-	if !errors.Is(err, disk.ErrLocked) {
-		t.Errorf("got %v, want ErrLocked", err)
-	}
-	if _, err := d.Stat("/d2/.lock"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("the start has gone on to lock /d2: %v", err)
-	}
-}
-
 // One failed call stops the start if it concerns the metadata directory, and takes any other directory offline.
 func TestSingleFailureOfADirectory(t *testing.T) {
 	f := files{

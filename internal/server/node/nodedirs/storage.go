@@ -67,6 +67,7 @@ type Storage struct {
 type logDir struct {
 	metaprops.Dir
 	isMetadata bool
+	isLocked   bool
 	offline    error                // why it cannot be used; never reset, and nil for the metadata directory
 	next       metaprops.Properties // what the next call of write stores
 	contents   contents             // as found at the start
@@ -91,7 +92,7 @@ func (d *logDir) attrs() []any {
 func Open(fsys disk.FS, s Config, random io.Reader, now func() time.Time, log *slog.Logger) (*Storage, error) {
 	st := &Storage{fs: fsys, config: &s, random: random, now: now, log: log}
 	steps := []func() error{
-		st.list, st.lockAll, st.read, st.verify, st.syncFormatted, st.checkContents, st.checkDeletedLog,
+		st.list, st.lockAll, st.readLocked, st.verify, st.syncFormatted, st.checkContents, st.checkDeletedLog,
 		st.checkVoterID, st.complete,
 	}
 	for _, step := range steps {
@@ -105,7 +106,7 @@ func Open(fsys disk.FS, s Config, random io.Reader, now func() time.Time, log *s
 
 // Close releases the locks.
 func (st *Storage) Close() {
-	for _, release := range st.release {
+	for _, release := range slices.Backward(st.release) {
 		release()
 	}
 	st.release = nil
@@ -225,51 +226,6 @@ func (st *Storage) list() error {
 		st.dirs = append(st.dirs, &logDir{Dir: metaprops.Dir{Path: path}, isMetadata: path == st.config.MetadataDir})
 	}
 	return st.checkDistinct()
-}
-
-// lockAll takes the locks of the directories that exist.
-func (st *Storage) lockAll() error {
-	var errs []error
-	for _, d := range st.dirs {
-		if info, err := st.fs.Stat(d.Path); err != nil || !info.IsDir() {
-			continue // read reports it
-		}
-		err := st.lock(d)
-		errs = append(errs, err)
-		if errors.Is(err, disk.ErrLocked) {
-			break // the holder may be starting too, and would fail at a lock that this process takes next
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// lock takes the lock of a running node, as Kafka does. It also takes the lock of format, which does not create the
-// .lock file.
-func (st *Storage) lock(d *logDir) error {
-	name := disk.Join(d.Path, logdir.LockFile)
-	if err := st.fs.Access(d.Path); err != nil {
-		return st.fail(d, "use", d.Path, err)
-	}
-	if _, err := st.fs.Stat(name); errors.Is(err, fs.ErrNotExist) {
-		f, err := st.fs.Create(name, logdir.FilePerm)
-		if err == nil {
-			err = f.Close() // before the lock is taken: closing it afterwards would lose the lock
-		}
-		if err != nil {
-			return st.fail(d, "create", name, err)
-		}
-	}
-	release, failed := logdir.Lock(st.fs, d.Path)
-	if failed == nil {
-		st.release = append(st.release, release)
-		return nil
-	}
-	if errors.Is(failed, disk.ErrLocked) {
-		return &problem.Problem{Where: name, Err: failed,
-			What: fmt.Sprintf("the log directory %s is in use: %s", d.Path, disk.Reason(failed.Err)),
-			Fix:  "stop the node or command that uses it, or give this node its own log directories"}
-	}
-	return st.fail(d, "", "", failed)
 }
 
 // read reads all meta.properties.

@@ -81,7 +81,7 @@ func (st *Storage) makeDir(d *logDir) error {
 		return nil
 	}
 	d.Missing = false
-	return st.lock(d)
+	return st.lockCreated(d)
 }
 
 // write gives directories their next properties. A data directory that fails goes offline; if the metadata directory
