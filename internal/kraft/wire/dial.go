@@ -21,6 +21,8 @@ const (
 	attemptDelay = 250 * time.Millisecond
 	// The bounds of nextBackoff are Kafka's defaults of retry.backoff.ms and retry.backoff.max.ms.
 	minBackoff, maxBackoff = 100 * time.Millisecond, time.Second
+	// keptTimeout is how long a kept address may be silent before its name is looked up again.
+	keptTimeout = 500 * time.Millisecond
 	// nameRetention is how long a Dialer remembers a name that is not used.
 	nameRetention = 10 * time.Minute
 )
@@ -63,13 +65,25 @@ type hostName struct {
 	ips     []netip.Addr  // in the order in which to try them
 	err     error         // of the last lookup
 	expires time.Time     // the next use after this time starts a lookup
+	keep    time.Duration // delays that lookup: KeepSlow, or 0
 	backoff time.Duration // grows with each lookup; a successful connection resets it
 	running chan struct{} // closed when the lookup in progress ends; nil: there is none
 }
 
 // Dial is a DialFunc. If the name cannot be resolved, or not in time, the error is a *net.DNSError.
 func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, DialTimeout)
+	if d.IsKept(addr) {
+		conn, err := d.dialWithin(ctx, addr, keptTimeout)
+		if err == nil || errors.Is(err, syscall.ECONNREFUSED) { // polling a stopped node must not cost a lookup each time
+			return conn, err
+		}
+		d.StopKeeping(addr) // the caller would take a node that has moved for one behind a firewall
+	}
+	return d.dialWithin(ctx, addr, DialTimeout)
+}
+
+func (d *Dialer) dialWithin(ctx context.Context, addr string, limit time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	ips, err := d.Resolve(ctx, addr)
 	if err != nil {
@@ -109,6 +123,23 @@ func (d *Dialer) Resolve(ctx context.Context, addr string) ([]netip.Addr, error)
 	return n.ips, n.err
 }
 
+// IsKept reports whether the IP addresses of host:port are in use only because of KeepSlow, so they may be outdated.
+func (d *Dialer) IsKept(addr string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	n := d.names[addr]
+	return n != nil && time.Since(n.expires) >= 0 && time.Since(n.expires) < n.keep
+}
+
+// StopKeeping ends KeepSlow for the last lookup of host:port.
+func (d *Dialer) StopKeeping(addr string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if n := d.names[addr]; n != nil {
+		n.keep = 0
+	}
+}
+
 // refresh returns the entry of a name, and starts a lookup if it has expired.
 func (d *Dialer) refresh(addr, host string) (n *hostName, running <-chan struct{}) {
 	d.mu.Lock()
@@ -122,7 +153,8 @@ func (d *Dialer) refresh(addr, host string) (n *hostName, running <-chan struct{
 		n = &hostName{expires: time.Now()}
 		d.names[addr] = n
 	}
-	if n.running == nil && !time.Now().Before(n.expires) {
+	if n.running == nil && time.Since(n.expires) >= n.keep {
+		n.keep = 0
 		n.running = make(chan struct{})
 		go d.lookUp(n, host)
 	}
@@ -146,7 +178,7 @@ func (d *Dialer) lookUp(n *hostName, host string) {
 	n.backoff = nextBackoff(n.backoff)
 	n.ips, n.err, n.expires = ips, err, time.Now().Add(n.backoff)
 	if err == nil && time.Since(start) > time.Second {
-		n.expires = n.expires.Add(d.KeepSlow)
+		n.keep = d.KeepSlow
 	}
 	close(n.running)
 	n.running = nil

@@ -107,11 +107,16 @@ func (c *connections) afterLookup(
 		if c.dialer != nil {
 			c.dialer.Resolve(ctx, address) // the dialer keeps the result for a moment, so the probe reports a failure
 		}
+		isKept := c.dialer != nil && c.dialer.IsKept(address)
 		limited, cancel := context.WithTimeout(ctx, limit)
 		err := probe(limited)
 		// The probe begins a lookup itself if that result has just expired, or if the caller has its own dialer.
 		isStillResolving := errors.As(err, new(*net.DNSError)) && remote.Expired(limited)
 		cancel()
+		if err != nil && isKept { // the node may have moved, and a failure at its old IP address must not decide a check
+			c.dialer.StopKeeping(address)
+			continue
+		}
 		if !isStillResolving || remote.Expired(ctx) {
 			return err
 		}

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/hostport"
 	"kstorage/internal/config/addressing"
@@ -87,16 +89,19 @@ func (c *Cluster) askLeadersEntry(ctx context.Context, q *health.Quorum) evidenc
 	}
 	o := c.connections.remoteOptions()
 	o.Secure = nil
-	client := remote.NewClient(leader.Address, o)
-	defer client.Close()
 	limit := min(probeTimeout, c.Remaining()/4)
 	ctx, cancel := context.WithTimeout(ctx, wire.DialTimeout+limit) // a firewall may hide all name servers too
 	defer cancel()
 	err := c.connections.afterLookup(ctx, leader.Address, limit, func(ctx context.Context) (err error) {
+		client := remote.NewClient(leader.Address, o)
+		defer client.Close()
 		leader.cluster, err = client.DescribeCluster(ctx, remote.Controller)
+		if err == nil && leader.cluster.ClusterID != q.ClusterID {
+			return kerr.InconsistentClusterID
+		}
 		return err
 	})
-	if err != nil || leader.cluster.ClusterID != q.ClusterID {
+	if err != nil {
 		return unknown
 	}
 	return evidence.Of(advertisedIn(leader, entries))
