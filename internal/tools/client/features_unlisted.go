@@ -27,7 +27,7 @@ func (l *listingCheck) check(q *health.Quorum, listed []Node) (warnings []string
 	}
 	overdue, expected := l.unlisted.Add(q, ids)
 	if expected != nil {
-		return nil, pendingError{behindError{expected}}
+		return nil, pendingError{behindError{error: expected}}
 	}
 	for _, id := range overdue {
 		warnings = append(warnings, fmt.Sprintf("voter %d has caught up, but is not listed as a controller, so the "+

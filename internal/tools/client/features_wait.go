@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/features"
+	"kstorage/internal/base/evidence"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
 )
@@ -24,7 +26,10 @@ type Reported struct {
 }
 
 // behindError names the nodes that a wait for levels still expects.
-type behindError struct{ error }
+type behindError struct {
+	error
+	hints string // further lines of advice, or ""
+}
 
 func (e behindError) Error() string { return reasons(e.error) }
 
@@ -34,15 +39,15 @@ func (e behindError) Unwrap() error { return e.error }
 // voters, and for the other controllers that are up.
 func (f Features) Wait(ctx context.Context, levels []features.Level) (Reported, error) {
 	c := f.cluster
-	w := levelWait{cluster: c, levels: levels, listing: newListingCheck(c)}
+	w := levelWait{cluster: c, levels: levels, listing: newListingCheck(c), observerHints: map[int32]string{}}
 	err := c.retry(ctx, task{doing: "confirm the levels on every " + c.NodeKind()}, w.attempt)
 	if err == nil {
 		return w.Reported, nil
 	}
-	if errors.As(err, new(behindError)) {
+	if behind, isBehind := errors.AsType[behindError](err); isBehind {
 		fix := "start the nodes that do not report the levels, or check their logs and advertised.listeners; " +
 			fixWaitLonger
-		setFix(err, fix+w.hintAtEntries)
+		setFix(err, fix+w.hintAtEntries+behind.hints)
 	}
 	return Reported{}, err
 }
@@ -60,7 +65,8 @@ type levelWait struct {
 	levels   []features.Level
 	listing  *listingCheck
 
-	hintAtEntries string // a further line of advice, or ""
+	hintAtEntries string           // a further line of advice, or ""
+	observerHints map[int32]string // from formerControllerHint, so that not each attempt reads the metadata
 }
 
 func (w *levelWait) attempt(ctx context.Context) error {
@@ -91,8 +97,8 @@ func (w *levelWait) attempt(ctx context.Context) error {
 
 // check returns a behindError unless these nodes report the levels.
 func (w *levelWait) check(ctx context.Context, nodes []Node) error {
-	if err := w.cluster.Features().checkNodes(ctx, nodes, w.levels); err != nil {
-		return pendingError{behindError{err}}
+	if err := errors.Join(w.cluster.Features().checkNodes(ctx, nodes, w.levels)...); err != nil {
+		return pendingError{behindError{error: err}}
 	}
 	return nil
 }
@@ -137,7 +143,45 @@ func (w *levelWait) checkControllers(ctx context.Context) error {
 	for i, n := range up { // not among those that are gone, whose addresses may have been taken over
 		up[i] = n.routeAmong(w.Nodes, nil, nil)
 	}
-	return w.check(ctx, up)
+	return w.checkObservers(ctx, q, up)
+}
+
+// checkObservers is check for observers that fetch. If the port of one is closed, the fetches may be a broker's.
+func (w *levelWait) checkObservers(ctx context.Context, q *health.Quorum, observers []Node) error {
+	errs := w.cluster.Features().checkNodes(ctx, observers, w.levels)
+	behind := behindError{error: errors.Join(errs...)}
+	if behind.error == nil {
+		return nil
+	}
+	for i, n := range observers {
+		if !errors.Is(errs[i], syscall.ECONNREFUSED) {
+			continue
+		}
+		if _, isKnown := w.observerHints[n.ID]; !isKnown {
+			w.observerHints[n.ID] = w.cluster.formerControllerHint(ctx, q, n.ID)
+		}
+		behind.hints += w.observerHints[n.ID]
+	}
+	return pendingError{behind}
+}
+
+// formerControllerHint returns a further line of advice, or "" if the metadata shows that the node is no broker.
+func (c *Cluster) formerControllerHint(ctx context.Context, q *health.Quorum, id int32) string {
+	ctx, cancel := context.WithTimeout(ctx, min(nodeTimeout, c.Remaining()/2))
+	defer cancel()
+	d, err := c.Features().Describe(ctx, AnyNode) // of the controllers, that is the leader
+	if err != nil {
+		return ""
+	}
+	if _, err := c.readMetadata(ctx, q); err == nil && c.reader.Backup().Image.Broker(id) == nil {
+		return ""
+	}
+	leader := health.Node{Ranges: evidence.Of(d.Ranges)}
+	if leader.UnregistersControllers(versionIn(d.Levels)) {
+		return "\n" + health.UnregisterFormerController(c.options.Connection, id)
+	}
+	return fmt.Sprintf("\nif node %d is now only a broker, wait for the brokers instead, with --bootstrap-server: "+
+		"a Kafka leader cannot unregister its controller below 4.4-IV2", id)
 }
 
 // routeVoters returns the voters at the addresses at which to ask them.
@@ -185,16 +229,16 @@ func (f Features) checkMembers(ctx context.Context, n Node) error {
 	return nil
 }
 
-// checkNodes returns an error for each node that does not report all levels. It asks all at once, so that a node that
+// checkNodes returns, for each node, an error unless it reports all levels. It asks all at once, so that a node that
 // hangs does not use up the time of the others.
-func (f Features) checkNodes(ctx context.Context, nodes []Node, levels []features.Level) error {
+func (f Features) checkNodes(ctx context.Context, nodes []Node, levels []features.Level) []error {
 	errs := make([]error, len(nodes))
 	var requests sync.WaitGroup
 	for i, n := range nodes {
 		requests.Go(func() { errs[i] = f.checkNode(ctx, n, levels) })
 	}
 	requests.Wait()
-	return errors.Join(errs...)
+	return errs
 }
 
 func (f Features) checkNode(ctx context.Context, n Node, levels []features.Level) error {

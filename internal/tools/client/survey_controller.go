@@ -102,6 +102,7 @@ func (s *surveyor) addBroker(leader Node, b *metadata.Broker, dynamicMinISR evid
 	n.ShuttingDown = evidence.Is(b.InControlledShutdown)
 	n.RegisteredAsMigrating = b.MigratingZooKeeper
 	n.DynamicMinISR = dynamicMinISR
+	n.BrokerRanges = evidence.Of(b.Features)
 	n.Support(b.Features)
 	for _, e := range b.Endpoints {
 		n.BrokerListeners = append(n.BrokerListeners, hostport.Join(e.Host, e.Port))

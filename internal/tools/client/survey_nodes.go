@@ -109,6 +109,9 @@ func (s *surveyor) addRanges(n *health.Node, r nodeReport) (outdated bool) {
 	if n.Ranges.IsUnknown() {
 		n.Support(ranges)
 	}
+	if r.asBroker && n.BrokerRanges.IsUnknown() {
+		n.BrokerRanges = r.ranges
+	}
 	running := features.MetadataVersion(features.RangeOf(ranges, features.MetadataVersionName).Max)
 	n.Running = evidence.Of(running)
 	registered, _ := n.Newest.Get()

@@ -33,6 +33,8 @@ type Node struct {
 	Newest evidence.Value[features.MetadataVersion] // its highest metadata.version, which may be unstable
 	// Running is the highest metadata.version that its process has reported. It is above Newest if a registration is old.
 	Running evidence.Value[features.MetadataVersion]
+	// BrokerRanges is Ranges without the node's registration as a controller.
+	BrokerRanges evidence.Value[[]features.Range]
 
 	DynamicMinISR evidence.Value[int] // the dynamic min.insync.replicas for this broker alone, or NotSet
 	File          evidence.Value[Settings]

@@ -383,6 +383,11 @@ func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 					n.ID, unsupported),
 				Fix: BrokerOnlyCommand(p.Connection, n.ID),
 			})
+		case hasUnsupported && p.mayBeFormerController(n, t.Levels):
+			all = append(all, &problem.Problem{
+				What: fmt.Sprintf("broker %d supports %v, but its old registration as a controller does not", n.ID, unsupported),
+				Fix:  p.formerControllerFix(n),
+			})
 		case hasUnsupported:
 			all = append(all, &problem.Problem{
 				What: fmt.Sprintf("node %d does not support %v: its newest release is %s",
@@ -472,8 +477,7 @@ func (p Planner) remedy(n *Node, version features.MetadataVersion) string {
 		fix += p.removal(n.ID) + " && "
 	}
 	fix += p.Connection.Kstorage("unregister", fmt.Sprint(n.ID)).String()
-	leaderUnregistersControllers := p.leader().isKstorage() || p.metadataVersion().SupportsControllerUnregistration()
-	if n.Controller.IsYes() && !leaderUnregistersControllers {
+	if n.Controller.IsYes() && !p.leader().UnregistersControllers(p.metadataVersion()) {
 		fix += "\nbut a Kafka leader cannot unregister a controller below 4.4-IV2; instead, " + UnregisterWayOut
 	}
 	return fix
