@@ -276,8 +276,8 @@ func (n *node) noPeersError() error {
 	return &problem.Problem{
 		What:  fmt.Sprintf("node %d can only join a cluster, but it knows no other controller", n.Config.NodeID),
 		Where: n.joinOnly,
-		Fix: "for a new cluster, use empty directories and no cluster id\n" +
-			"if the cluster has other controllers, add them to controller.quorum.bootstrap.servers\n" +
-			"if this was its only controller, check that the disk is mounted, or see docs/disaster-recovery.md",
+		Fix: "if the cluster has other controllers, add them to controller.quorum.bootstrap.servers\n" +
+			"if this was its only controller, check that the disk is mounted, or see docs/disaster-recovery.md\n" +
+			"only for a new cluster, use empty directories and no cluster id",
 	}
 }

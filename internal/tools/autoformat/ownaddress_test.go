@@ -52,9 +52,10 @@ func debianHost(t *testing.T, settings string) Options {
 
 func TestOwnAddress(t *testing.T) {
 	const (
-		public = "advertised.listeners=PLAINTEXT://k.example.com:9092,CONTROLLER://k.example.com:9093 "
-		twice  = "listeners=PLAINTEXT://twice:9092,CONTROLLER://twice:9093 "
-		list   = listKey + "="
+		public     = "advertised.listeners=PLAINTEXT://k.example.com:9092,CONTROLLER://k.example.com:9093 "
+		twice      = "listeners=PLAINTEXT://twice:9092,CONTROLLER://twice:9093 "
+		list       = listKey + "="
+		joinsFirst = " in the list is this machine; to join an existing cluster, list its .*\nonly for a new cluster, set "
 	)
 	for _, c := range []struct {
 		name, settings string
@@ -62,12 +63,15 @@ func TestOwnAddress(t *testing.T) {
 		want           string // the start of the first fix
 	}{
 		{"Kafka's shipped file with a public name", public + list + "localhost:9093", true,
-			"localhost:9093 in the list is this machine; .* set " + list + "k.example.com:9093 on all nodes\n" +
+			"localhost:9093" + joinsFirst + list + "k.example.com:9093 on all nodes\n" +
 				"or, .* set advertised.listeners=PLAINTEXT://k.example.com:9092,CONTROLLER://localhost:9093$"},
 		{"its IP address", public + list + "10.0.0.1:9093", true,
-			"10.0.0.1:9093 .* set advertised.listeners=PLAINTEXT://k.example.com:9092,CONTROLLER://10.0.0.1:9093$"},
-		{"a name may be that of a service", public + list + "k1.lan:9093", false, "k1.lan:9093 in the list is this machine"},
-		{"the others may have a cluster", public + list + "10.0.0.1:9093,k2.lan:9093", false, "10.0.0.1:9093 in the list"},
+			"10.0.0.1:9093" + joinsFirst + "advertised.listeners=PLAINTEXT://k.example.com:9092,CONTROLLER://10.0.0.1:9093$"},
+		{"a name may be that of a service", public + list + "k1.lan:9093", false, "k1.lan:9093" + joinsFirst},
+		{"the others may have a cluster", public + list + "10.0.0.1:9093,k2.lan:9093", false,
+			"10.0.0.1:9093 in the list is this machine; to make the node an initial voter, set "},
+		{"the shipped list, and another port", "listeners=PLAINTEXT://:9092,CONTROLLER://:9193 " + list + "localhost:9093",
+			false, "start the controllers first.*\nto join an existing cluster, .*\nonly for a new cluster, "},
 		{"another port", public + list + "localhost:9094", false, "start the controllers first"},
 		{"another loopback address", "listeners=PLAINTEXT://:9092,CONTROLLER://127.0.0.4:9093 " + list + "127.0.0.2:9093",
 			false, "start the controllers first"},
