@@ -251,6 +251,18 @@ func TestNodeRunsBeforeRewrite(t *testing.T) {
 	unchanged(t, d, before)
 }
 
+// A node with new metadata would fetch the record of the higher level again.
+func TestAdviceAfterADowngrade(t *testing.T) {
+	log := dataBatch(level(29), snapshot.Encode(&record.RegisterController{ControllerID: 1}), level(27))
+	for server, warns := range map[string]bool{"4.1": true, "4.2": false} {
+		w := wrongRelease{first: atLevel(29), files: map[string]string{firstSegment: log}, server: server}
+		got := strings.Join(mustPlan(t, w.corrected(), w.disk(t)).Warnings, "\n")
+		if strings.Contains(got, `"Downgrade" in docs/upgrade.md`) != warns {
+			t.Errorf("Kafka %s: %q", server, got)
+		}
+	}
+}
+
 func TestUnknownServer(t *testing.T) {
 	for _, c := range []struct {
 		reason    string
