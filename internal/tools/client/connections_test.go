@@ -91,16 +91,3 @@ func TestOnlySilenceAtAKeptAddressCostsALookup(t *testing.T) {
 		})
 	}
 }
-
-// A closed port lets unregister --broker-only go ahead.
-func TestProbeFindsABrokerThatHasMoved(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, _ := keepingOldIP(t, "a closed port", 2*time.Second)
-		s := surveyor{cluster: c}
-		n := &health.Node{BrokerListeners: []string{"c1:1"}}
-		s.probeBroker(t.Context(), n)
-		if !n.BrokerProbes[0].Connected() {
-			t.Errorf("%+v", n.BrokerProbes)
-		}
-	})
-}

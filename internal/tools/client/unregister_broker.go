@@ -63,8 +63,10 @@ func (s *surveyor) probeBroker(ctx context.Context, n *health.Node) {
 	for i, address := range n.BrokerListeners {
 		attempts.Go(func() {
 			p := health.Probe{NodeID: n.ID, Address: address, Outcome: health.NoResponse}
-			if err := s.cluster.connectWithin(ctx, address, probeTimeout); err != nil {
+			if conn, err := s.cluster.options.Dial(ctx, address); err != nil {
 				p.Outcome, p.Reason = dialOutcome(remote.ClassifyDial(err))
+			} else {
+				conn.Close()
 			}
 			n.BrokerProbes[i] = p
 		})
