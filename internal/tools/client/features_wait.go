@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/features"
-	"kstorage/internal/base/evidence"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
 )
@@ -39,7 +38,7 @@ func (e behindError) Unwrap() error { return e.error }
 // voters, and for the other controllers that are up.
 func (f Features) Wait(ctx context.Context, levels []features.Level) (Reported, error) {
 	c := f.cluster
-	w := levelWait{cluster: c, levels: levels, listing: newListingCheck(c), observerHints: map[int32]string{}}
+	w := levelWait{cluster: c, levels: levels, listing: newListingCheck(c)}
 	err := c.retry(ctx, task{doing: "confirm the levels on every " + c.NodeKind()}, w.attempt)
 	if err == nil {
 		return w.Reported, nil
@@ -65,8 +64,7 @@ type levelWait struct {
 	levels   []features.Level
 	listing  *listingCheck
 
-	hintAtEntries string           // a further line of advice, or ""
-	observerHints map[int32]string // from formerControllerHint, so that not each attempt reads the metadata
+	hintAtEntries string // a further line of advice, or ""
 }
 
 func (w *levelWait) attempt(ctx context.Context) error {
@@ -143,45 +141,23 @@ func (w *levelWait) checkControllers(ctx context.Context) error {
 	for i, n := range up { // not among those that are gone, whose addresses may have been taken over
 		up[i] = n.routeAmong(w.Nodes, nil, nil)
 	}
-	return w.checkObservers(ctx, q, up)
+	return w.checkObservers(ctx, up)
 }
 
 // checkObservers is check for observers that fetch. If the port of one is closed, the fetches may be a broker's.
-func (w *levelWait) checkObservers(ctx context.Context, q *health.Quorum, observers []Node) error {
+func (w *levelWait) checkObservers(ctx context.Context, observers []Node) error {
 	errs := w.cluster.Features().checkNodes(ctx, observers, w.levels)
 	behind := behindError{error: errors.Join(errs...)}
 	if behind.error == nil {
 		return nil
 	}
 	for i, n := range observers {
-		if !errors.Is(errs[i], syscall.ECONNREFUSED) {
-			continue
+		if errors.Is(errs[i], syscall.ECONNREFUSED) {
+			behind.hints += "\n" + health.UnregisterFormerController(w.cluster.options.Connection, n.ID) +
+				"\na Kafka leader cannot do that below 4.4-IV2; in that case, wait for the brokers, with --bootstrap-server"
 		}
-		if _, isKnown := w.observerHints[n.ID]; !isKnown {
-			w.observerHints[n.ID] = w.cluster.formerControllerHint(ctx, q, n.ID)
-		}
-		behind.hints += w.observerHints[n.ID]
 	}
 	return pendingError{behind}
-}
-
-// formerControllerHint returns a further line of advice, or "" if the metadata shows that the node is no broker.
-func (c *Cluster) formerControllerHint(ctx context.Context, q *health.Quorum, id int32) string {
-	ctx, cancel := context.WithTimeout(ctx, min(nodeTimeout, c.Remaining()/2))
-	defer cancel()
-	d, err := c.Features().Describe(ctx, AnyNode) // of the controllers, that is the leader
-	if err != nil {
-		return ""
-	}
-	if _, err := c.readMetadata(ctx, q); err == nil && c.reader.Backup().Image.Broker(id) == nil {
-		return ""
-	}
-	leader := health.Node{Ranges: evidence.Of(d.Ranges)}
-	if leader.UnregistersControllers(versionIn(d.Levels)) {
-		return "\n" + health.UnregisterFormerController(c.options.Connection, id)
-	}
-	return fmt.Sprintf("\nif node %d is now only a broker, wait for the brokers instead, with --bootstrap-server: "+
-		"a Kafka leader cannot unregister its controller below 4.4-IV2", id)
 }
 
 // routeVoters returns the voters at the addresses at which to ask them.

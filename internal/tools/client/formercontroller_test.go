@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,29 +74,21 @@ func TestPlanNamesAFormerController(t *testing.T) {
 	}
 }
 
-// Controller 2 is a voter, and 3 and 4 are observers. Node 4 is also a broker. One of them does not report the level.
+// Controller 2 is a voter, and node 4 an observer and a broker. One of them does not report the level.
 func TestWaitNamesAFormerController(t *testing.T) {
 	for name, c := range map[string]struct {
-		id                            int
-		level                         int16
-		isSlow, kstorageLeads, denied bool
-		want                          string // the start of the second line of the fix
+		id     int
+		isSlow bool   // otherwise its port is closed
+		want   string // the start of the further lines of the fix
 	}{
-		"a former controller": {id: 4, level: kafka44, want: unregisters4},
-		"no CLUSTER_ACTION":   {id: 4, level: kafka44, denied: true, want: unregisters4},
-		"kstorage leads":      {id: 4, level: kafka43, kstorageLeads: true, want: unregisters4},
-		"Kafka would refuse":  {id: 4, level: kafka43, want: "if node 4 is now only a broker, wait for the brokers"},
-		"a combined observer": {id: 4, level: kafka44, isSlow: true},
-		"a plain controller":  {id: 3, level: kafka44},
-		"a voter":             {id: 2, level: kafka44},
+		"a former controller": {id: 4, want: unregisters4 + "\na Kafka leader cannot do that below 4.4-IV2"},
+		"a combined observer": {id: 4, isSlow: true},
+		"a voter":             {id: 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			level := features.Level{Name: features.MetadataVersionName, Level: c.level}
+			level := features.Level{Name: features.MetadataVersionName, Level: kafka44}
 			m := newModel(t)
 			m.joinsAt = time.Now().Add(time.Hour)
-			if c.denied {
-				m.fetchDenials = new(atomic.Int32)
-			}
 			respond := func(q kmsg.Request) (kmsg.Response, error) {
 				response, err := m.respond(1, q)
 				if r, ok := response.(*kmsg.DescribeClusterResponse); ok {
@@ -105,20 +96,15 @@ func TestWaitNamesAFormerController(t *testing.T) {
 				}
 				return response, err
 			}
-			apis := append([]int16{int16(kmsg.Fetch)}, quorumAPIs...)
-			upgraded := speaks(t, apis, respond, func(r *kmsg.ApiVersionsResponse) {
+			upgraded := speaks(t, quorumAPIs, respond, func(r *kmsg.ApiVersionsResponse) {
 				r.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: level.Name, MaxVersion: kafka44}}
-				r.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: level.Name, MaxVersionLevel: c.level}}
-				if c.kstorageLeads {
-					r.SupportedFeatures = append(r.SupportedFeatures,
-						kmsg.ApiVersionsResponseSupportedFeature{Name: features.ClusterIDName, MaxVersion: 1})
-				}
+				r.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: level.Name, MaxVersionLevel: kafka44}}
 			})
 			nodes := network{"c1:1": upgraded, "c2:1": upgraded, "c3:1": upgraded, "c4:1": upgraded}
 			address := fmt.Sprintf("c%d:1", c.id)
 			delete(nodes, address)
 			if c.isSlow {
-				nodes[address] = speaks(t, apis, respond)
+				nodes[address] = speaks(t, quorumAPIs, respond)
 			}
 			cluster := m.client(nodes, "c1:1")
 			cluster.options.Connection = nil
@@ -129,9 +115,6 @@ func TestWaitNamesAFormerController(t *testing.T) {
 			}
 			if _, hint, _ := strings.Cut(p.Fix, "\n"); !strings.HasPrefix(hint, c.want) || (hint == "") != (c.want == "") {
 				t.Errorf("%s: %s", name, p.Fix)
-			}
-			if c.denied && m.fetchDenials.Load() != 1 {
-				t.Errorf("the leader logs %d denials", m.fetchDenials.Load())
 			}
 		})
 	}

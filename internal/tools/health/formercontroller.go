@@ -19,9 +19,8 @@ func (v *View) mayBeFormerController(n *Node, levels []features.Level) bool {
 	return known && !brokerIsTooOld && n.Controller.IsYes() && v.Watch.IsUp(n.ID) && !v.Votes(n.ID)
 }
 
-// UnregistersControllers reports whether the node, as the leader, can unregister a controller at a metadata.version.
-func (n *Node) UnregistersControllers(version features.MetadataVersion) bool {
-	return n.isKstorage() || version.SupportsControllerUnregistration()
+func (v *View) leaderUnregistersControllers() bool {
+	return v.leader().isKstorage() || v.metadataVersion().SupportsControllerUnregistration()
 }
 
 // UnregisterFormerController returns the line of a fix. Its command never removes a voter or a broker.
@@ -31,7 +30,7 @@ func UnregisterFormerController(connection shell.Target, id int32) string {
 }
 
 func (v *View) formerControllerFix(n *Node) string {
-	if v.leader().UnregistersControllers(v.metadataVersion()) {
+	if v.leaderUnregistersControllers() {
 		return UnregisterFormerController(v.Connection, n.ID)
 	}
 	return fmt.Sprintf("if node %d is now only a broker, leave it running; "+

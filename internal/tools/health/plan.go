@@ -477,7 +477,7 @@ func (p Planner) remedy(n *Node, version features.MetadataVersion) string {
 		fix += p.removal(n.ID) + " && "
 	}
 	fix += p.Connection.Kstorage("unregister", fmt.Sprint(n.ID)).String()
-	if n.Controller.IsYes() && !p.leader().UnregistersControllers(p.metadataVersion()) {
+	if n.Controller.IsYes() && !p.leaderUnregistersControllers() {
 		fix += "\nbut a Kafka leader cannot unregister a controller below 4.4-IV2; instead, " + UnregisterWayOut
 	}
 	return fix
