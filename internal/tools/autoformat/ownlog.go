@@ -102,15 +102,20 @@ func readVoters(dir string) evidence.Value[[]raft.Voter] {
 		Types: []*record.Message{record.KRaftVotersMessage, record.LeaderChangeMessage},
 	}
 	var dynamic, static []raft.Voter
-	for r, err := range scan.Files(disk.OS, slices.Concat(base, files.Tail)...) {
-		if err != nil {
-			return evidence.Missing[[]raft.Voter]("%v", err)
+	for _, paths := range [][]string{base, files.Tail} {
+		if dynamic != nil { // after a recovery, the records below the snapshot still have the old voters
+			scan.From = files.SnapshotEnd
 		}
-		switch r := r.(type) {
-		case *record.KRaftVoters:
-			dynamic = votersOfSet(r)
-		case *record.LeaderChange:
-			static = votersOfElection(r)
+		for r, err := range scan.Files(disk.OS, paths...) {
+			if err != nil {
+				return evidence.Missing[[]raft.Voter]("%v", err)
+			}
+			switch r := r.(type) {
+			case *record.KRaftVoters:
+				dynamic = votersOfSet(r)
+			case *record.LeaderChange:
+				static = votersOfElection(r)
+			}
 		}
 	}
 	switch {

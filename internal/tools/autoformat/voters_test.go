@@ -12,6 +12,7 @@ import (
 
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/tools/health"
 )
@@ -34,6 +35,21 @@ func (b *usedBroker) saveVoters(ids []raft.NodeID) {
 	must(b.t, snapshot.Write(&file, header, b.image.WriteSnapshot))
 	b.remove(logName)
 	b.write(logName+"/00000000000000000100-0000000001.checkpoint", file.String())
+}
+
+// The snapshot of a recovery lies beside the old log until the node starts.
+func TestSnapshotReplacesOnlyEarlierVoters(t *testing.T) {
+	for offset, want := range map[int64]int{99: 1, 100: 3} {
+		b := newUsedBroker(t, "broker,controller")
+		b.saveVoters([]raft.NodeID{1})
+		entry, err := record.ControlEntry(raft.Voters{Voters: dynamicVoters(1, 2, 3)}.Record())
+		must(t, err)
+		batch := record.AppendBatch(nil, record.BatchHeader{BaseOffset: offset, LeaderEpoch: 1, Control: true}, entry)
+		b.write(fmt.Sprintf("%s/%020d.log", logName, offset), string(batch))
+		if voters, _ := readVoters(b.path("m")).Get(); len(voters) != want {
+			t.Errorf("with three voters at offset %d: got %v, want %d", offset, voters, want)
+		}
+	}
 }
 
 // The advice to accept a loss comes at once only if no wait could bring other leaders.
