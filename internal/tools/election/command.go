@@ -54,10 +54,11 @@ func Connection(image *metadata.Image, listener string, lost Lost, started []int
 	if len(named) == 0 { // an empty broker should not run before the elections, so it is the last resort
 		named = empty
 	}
-	return connectionTo(named[:min(len(named), printedAddresses)])
+	return ConnectionTo(named[:min(len(named), printedAddresses)])
 }
 
-func connectionTo(endpoints []metadata.Endpoint) shell.Target {
+// ConnectionTo returns the options that name these endpoints of brokers.
+func ConnectionTo(endpoints []metadata.Endpoint) shell.Target {
 	if len(endpoints) == 0 {
 		return shell.Target{"--bootstrap-server", "HOST:PORT"}
 	}

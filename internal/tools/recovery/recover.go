@@ -28,11 +28,13 @@ type Options struct {
 	Directory        string            // the log directory with its metadata log
 	StaticVoters     []storedlog.Voter // controller.quorum.voters; none: the voters are in the metadata
 	BootstrapServers []string          // controller.quorum.bootstrap.servers
+	UsesMachineName  bool              // the configuration has no host for Controller
 	AutoJoin         bool              // controller.quorum.auto.join.enable
 	Secured          bool              // the controller listener has TLS or SASL
 	Arguments        shell.Target      // the options that give a command the node's configuration
 	IsBroker         bool              // it is a combined node
 	BrokerListener   string            // its inter.broker.listener.name, or ""
+	BrokerAddress    config.Listener   // what it advertises for that listener
 	OwnReplicas      Replicas          // in its data directories
 
 	From       []string // the values of --from
@@ -87,8 +89,14 @@ func NewOptions(conf *config.Config, controller raft.Voter) Options {
 		Arguments:  conf.Arguments,
 		IsBroker:   conf.IsBroker,
 	}
+	o.UsesMachineName = conf.AdvertisedControllerListeners[0].Host == ""
 	if conf.IsBroker {
 		o.BrokerListener = conf.BrokerListener
+	}
+	for _, l := range conf.AdvertisedListeners {
+		if l.Name == o.BrokerListener {
+			o.BrokerAddress = l
+		}
 	}
 	for _, v := range conf.QuorumVoters {
 		o.StaticVoters = append(o.StaticVoters, storedlog.Voter{NodeID: v.NodeID, Addresses: []string{v.Text()}})

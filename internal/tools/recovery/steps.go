@@ -55,6 +55,10 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 		steps = append(steps, stopRestartedStep(r.stopsIfRestarted))
 		leftRunning = "any other broker"
 	}
+	if len(r.stopsIfStranded) > 0 {
+		steps = append(steps, stopStrandedStep(r.stopsIfStranded, o))
+		leftRunning = "any other broker"
+	}
 	start := fmt.Sprintf("Start node %d, and leave %s running.", o.self(), leftRunning)
 	if len(voters) > 0 && !s.furthest().Dynamic {
 		start += " Until a later step, its controller.quorum.voters must list only the node itself."
@@ -126,6 +130,9 @@ func (s *Survey) splitByDisk(voters []peer, o Options) (withDisk, empty []peer) 
 
 // voterSteps returns the steps that bring back one of the other voters, which return in the given order.
 func (s *Survey) voterSteps(p peer, order []peer, o Options, cluster shell.Target) []Step {
+	if s.addressKind(o) != listedAddress {
+		return s.unlistedSteps(p, o, cluster)
+	}
 	if s.furthest().Dynamic {
 		return s.dynamicSteps(p, o, cluster)
 	}

@@ -24,13 +24,16 @@ type summary struct {
 
 	// Running has the brokers that have called, and need not stop. It is nil in the file of an older release.
 	Running []int32 `json:"running"`
+
+	AddressKind addressKind `json:"addressKind"` // "" in the file of an older release
 }
 
 func (s *Survey) summarize(o Options) summary {
 	m := summary{
-		Behind:  s.brokersBehind(o),
-		Lost:    registered(o.declaredLost(), s.furthest().Image),
-		Running: s.brokersLeftRunning(o),
+		Behind:      s.brokersBehind(o),
+		Lost:        registered(o.declaredLost(), s.furthest().Image),
+		Running:     s.brokersLeftRunning(o),
+		AddressKind: s.addressKind(o),
 	}
 	for _, p := range s.formerVoters(o) {
 		m.Voters = append(m.Voters, storedlog.Voter{NodeID: p.nodeID, Addresses: p.addresses})

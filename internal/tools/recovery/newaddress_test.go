@@ -1,0 +1,155 @@
+package recovery
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"kstorage/internal/base/shell"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/testing/crashdisk"
+)
+
+// optionsAt are those of controller 1, with a host in its listener, and more lines in its file.
+func optionsAt(t *testing.T, host string, lines ...string) Options {
+	conf := configOf(t, slices.Concat([]string{"listeners=CONTROLLER://" + host + ":9093"}, lines)...)
+	o := NewOptions(conf, voterAt(cmp.Or(host, "machine")))
+	o.Arguments = shell.Target{"--config", "F"}
+	return o
+}
+
+func voterAt(host string) raft.Voter {
+	v := voterWith(1)
+	v.Endpoints[0].Host = host
+	return v
+}
+
+// recoverTwice returns the steps of a recovery with the copies of these nodes. A repeated run without them must have
+// the same steps. If summary is not "", it replaces what the first run has stored.
+func recoverTwice(t *testing.T, h *history, o Options, summary string, copied ...int) string {
+	t.Helper()
+	d := crashdisk.New()
+	dirs := []string{h.store(d, 1)}
+	for _, id := range copied {
+		dirs = append(dirs, h.store(d, id))
+	}
+	first := mustPlan(t, d, o, dirs...)
+	must(t, first.write(d))
+	if summary != "" {
+		name := path.Join(first.logDir, keptName(first.header.LeaderEpoch), summaryName)
+		must(t, d.Remove(name))
+		put(t, d, name, []byte(summary))
+	}
+	o.Heard = Hearing{}
+	o.earlier = Compare([]*storedlog.Copy{readCopy(t, d, o.Directory)}, nil).readSummary(d, o)
+	if again := mustPlan(t, d, o, o.Directory); !slices.Equal(again.Steps, first.Steps) {
+		t.Errorf("a repeated run has\n%s\ninstead of\n%s", stepLines(again), stepLines(first))
+	}
+	return stepLines(first)
+}
+
+func forbidSteps(t *testing.T, steps, pattern string) {
+	t.Helper()
+	if regexp.MustCompile(pattern).MatchString(steps) {
+		t.Errorf("got\n%s\nwant no %s", steps, pattern)
+	}
+}
+
+func TestStepsForTheAddress(t *testing.T) {
+	for name, test := range map[string]struct {
+		stored, configured string // the node has registered at c1
+		heard              []int32
+		copiesSnapshot     bool
+		mayStop            string
+	}{
+		"the stored address":         {stored: "c1", configured: "c1"},
+		"upper case":                 {stored: "c1", configured: "C1"},
+		"an outdated registration":   {stored: "new1", configured: "new1"},
+		"the stored machine name":    {stored: "machine"},
+		"another machine name":       {stored: "c1", copiesSnapshot: true},
+		"an IP address of Kafka 3.9": {stored: "10.0.0.1", configured: "c1", copiesSnapshot: true},
+		"that of another voter":      {stored: "c1", configured: "c3", copiesSnapshot: true},
+		"all brokers call":           {stored: "c1", configured: "new1", copiesSnapshot: true, heard: []int32{4, 5}},
+		"no broker calls":            {stored: "c1", configured: "new1", copiesSnapshot: true, mayStop: "brokers 4,5"},
+		"one broker calls": {
+			stored: "c1", configured: "new1", copiesSnapshot: true, heard: []int32{4}, mayStop: "broker 5",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := bootstrapped(t).voters(voterAt(test.stored), voterWith(2), voterWith(3)).controller(1)
+			o := optionsAt(t, test.configured)
+			o.Heard = callsOf(test.heard...)
+			o.Stopped = []int32{3}
+			steps := recoverTwice(t, h, o, "", 2, 4, 5)
+			if test.mayStop != "" {
+				requireSteps(t, steps, "On "+test.mayStop+", .* leads to new1:9093.*, stop ", "Start node 1, and leave any other")
+				requireSteps(t, steps, "Start the other brokers")
+			} else {
+				forbidSteps(t, steps, "On broker")
+			}
+			if test.copiesSnapshot {
+				requireSteps(t, steps, `On node 2, .*\.checkpoint file from /n1/__cluster_metadata-0 `, "Start node 2 on its old")
+				forbidSteps(t, steps, `On node 3| on c\d`) // its log was not passed, and may be newer
+			} else {
+				requireSteps(t, steps, "Start node 2 on c2")
+				forbidSteps(t, steps, "checkpoint")
+			}
+		})
+	}
+}
+
+// The nodes of a static quorum take the addresses from their files.
+func TestStaticQuorumStoresNoAddress(t *testing.T) {
+	o := optionsAt(t, "new1")
+	o.StaticVoters = configured(1)
+	h := static(t, 1, 2, 3).controller(1).controller(2).controller(3).broker(4)
+	forbidSteps(t, recoverTwice(t, h, o, "", 2, 4), "On broker|checkpoint")
+}
+
+func TestSummaryWithoutAddressKind(t *testing.T) {
+	const ofRelease21 = `{"voters":[{"nodeId":2,"directoryId":"","addresses":["c2:9093"]},` +
+		`{"nodeId":3,"directoryId":"","addresses":["c3:9093"]}],"behind":null,"withDisk":[2],"lost":null,"running":[]}`
+	for host, isNew := range map[string]bool{"c1": false, "new1": true} {
+		steps := recoverTwice(t, bootstrapped(t).controller(1), optionsAt(t, host), ofRelease21, 2, 4, 5)
+		if strings.Contains(steps, "On brokers") != isNew || strings.Contains(steps, "checkpoint") != isNew {
+			t.Errorf("at %s:\n%s", host, steps)
+		}
+	}
+}
+
+func TestCommandsAfterCombinedNodesHaveMoved(t *testing.T) {
+	combined := func(host, brokerHost string) Options {
+		return optionsAt(t, host, "process.roles=broker,controller", "inter.broker.listener.name=SSL",
+			"listener.security.protocol.map=SSL:SSL,CONTROLLER:PLAINTEXT",
+			"listeners=SSL://"+brokerHost+":9094,CONTROLLER://"+host+":9093")
+	}
+	const credentials = " --command-config CLIENT.properties"
+	for name, test := range map[string]struct {
+		options Options
+		heard   []int32
+		asked   string
+	}{
+		"the old address":         {options: combined("c1", "b1"), asked: "--bootstrap-server b1:9092" + credentials},
+		"a new address":           {options: combined("new1", "own"), asked: "--bootstrap-server own:9094" + credentials},
+		"a broker without a host": {options: combined("new1", ""), asked: "--bootstrap-server new1:9094" + credentials},
+		"only node 2 is combined": {options: optionsAt(t, "new1"), asked: "--config F"},
+		"a broker has called":     {options: optionsAt(t, "new1"), heard: []int32{4}, asked: "--bootstrap-server b4:"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := bootstrapped(t).broker(2).broker(4)
+			o := test.options
+			if o.IsBroker {
+				const ssl = 1
+				endpoints := []record.Endpoint{{Name: "SSL", Host: "b1", Port: 9092, SecurityProtocol: ssl}}
+				h.records(&record.RegisterBroker{BrokerID: 1, Endpoints: endpoints})
+			}
+			o.Heard = callsOf(test.heard...)
+			requireSteps(t, recoverTwice(t, h, o, "", 2, 4, 5), "kstorage status "+test.asked, ".*kstorage elect "+test.asked)
+		})
+	}
+}
