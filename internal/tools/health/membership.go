@@ -118,6 +118,9 @@ func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Probl
 	}
 	registered := n.Broker.IsYes() || n.Controller.IsYes()
 	switch {
+	case v.Watch.IsUp(id) && v.needsDowntime(id):
+		return refuse(ErrInvalidChange, "it is up", v.brokerOnlyHint(n)+
+			"the quorum has no majority without it, so remove it from the voters before you stop it: see docs/controllers.md")
 	case v.Watch.IsUp(id):
 		return refuse(ErrInvalidChange, "it is up", v.brokerOnlyHint(n)+"stop it first")
 	case v.isStaticVoter(id):

@@ -184,6 +184,24 @@ func TestUnseenNeverCountsAsGood(t *testing.T) {
 	})
 }
 
+// Once one of two voters has stopped, no leader can remove it.
+func TestUnregisterDoesNotAdviseStoppingANeededVoter(t *testing.T) {
+	const removeFirst = "remove it from the voters before you stop it"
+	for name, test := range map[string]struct {
+		cluster cluster
+		fix     string
+	}{
+		"the only voter":      {cluster{voters: ids(1)}, removeFirst},
+		"one of two voters":   {cluster{voters: ids(1, 2)}, removeFirst},
+		"one of three voters": {cluster{voters: ids(1, 2, 3)}, "stop it first"},
+		"an observer":         {cluster{voters: ids(2, 3), observers: ids(1)}, "stop it first"},
+	} {
+		if _, p := CanUnregister(test.cluster.view(), 1, false); !strings.Contains(p.Fix, test.fix) {
+			t.Errorf("%s: %s", name, p.Fix)
+		}
+	}
+}
+
 func TestCanUnregister(t *testing.T) {
 	c := cluster{voters: ids(1, 2, 3), observers: ids(4, 7), brokers: ids(5, 6, 7, 8, 9), down: ids(3, 4, 5, 6, 7, 8),
 		fenced: ids(5, 6, 7, 9), partitions: []Partition{partition(ids(6), nil, 0)}}
