@@ -129,7 +129,8 @@ func (s *session) removeAction(o *quorumOptions, dryRun urfave.Flag) *urfave.Com
 					"--controller-directory-id too."}),
 			dryRun,
 		},
-		Description: `Stop the controller first, or it may join again.
+		Description: `Stop the controller first, or it may join again. With only two voters, turn its auto-join off,
+and stop it only afterwards.
 
 Example:
   kstorage quorum --bootstrap-controller localhost:9093 remove-controller --controller-id 3`,
