@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -118,12 +116,11 @@ func (q *sharingVoters) recoverFromCopies(t *testing.T) {
 	}
 	plan := []string{"recover", "--from", q.nodes[1].metadata, "--from", q.nodes[2].metadata}
 	q.machines[0].kstorage(t, q.nodes[0], plan...).require(t, 0, "Nothing was written")
-	q.machines[0].kstorage(t, q.nodes[0], append(plan, "--cluster-id", clusterID)...).require(t, 0, "")
+	q.machines[0].kstorage(t, q.nodes[0], append(plan, "--cluster-id", clusterID)...).
+		require(t, 0, printedSnapshotDir.String())
 	q.machines[0].startKafka(t, q.nodes[0]).wait(t, started)
 	for i := 1; i < len(q.nodes); i++ {
-		if err := os.Remove(filepath.Join(q.nodes[i].metadataDir(), "quorum-state")); err != nil {
-			t.Fatal(err)
-		}
+		copyNewestSnapshot(t, q.nodes[0].metadataDir(), q.nodes[i])
 		q.machines[i].startKafka(t, q.nodes[i]).wait(t, started)
 		q.machines[i].kstorage(t, q.nodes[i], "quorum", "add-controller", "--timeout", "2m", "--replace").require(t, 0, "")
 	}
