@@ -21,8 +21,6 @@ const (
 	attemptDelay = 250 * time.Millisecond
 	// The bounds of nextBackoff are Kafka's defaults of retry.backoff.ms and retry.backoff.max.ms.
 	minBackoff, maxBackoff = 100 * time.Millisecond, time.Second
-	// keptTimeout is how long a kept address may be silent before its name is looked up again.
-	keptTimeout = 500 * time.Millisecond
 	// nameRetention is how long a Dialer remembers a name that is not used.
 	nameRetention = 10 * time.Minute
 )
@@ -72,18 +70,7 @@ type hostName struct {
 
 // Dial is a DialFunc. If the name cannot be resolved, or not in time, the error is a *net.DNSError.
 func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	if d.IsKept(addr) {
-		conn, err := d.dialWithin(ctx, addr, keptTimeout)
-		if err == nil || errors.Is(err, syscall.ECONNREFUSED) { // polling a stopped node must not cost a lookup each time
-			return conn, err
-		}
-		d.StopKeeping(addr) // the caller would take a node that has moved for one behind a firewall
-	}
-	return d.dialWithin(ctx, addr, DialTimeout)
-}
-
-func (d *Dialer) dialWithin(ctx context.Context, addr string, limit time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, DialTimeout)
 	defer cancel()
 	ips, err := d.Resolve(ctx, addr)
 	if err != nil {

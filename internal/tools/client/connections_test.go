@@ -75,19 +75,3 @@ func TestStepFindsAVoterThatHasMoved(t *testing.T) {
 		}
 	}
 }
-
-// status takes a silent broker for one behind a firewall, and does not check it.
-func TestOnlySilenceAtAKeptAddressCostsALookup(t *testing.T) {
-	for old, want := range map[string]int32{"the node": 1, "a closed port": 1, "silence": 2} {
-		synctest.Test(t, func(t *testing.T) {
-			c, lookups := keepingOldIP(t, old, 2*time.Second)
-			conn, err := c.connections.dial(t.Context(), "c1:1")
-			if err == nil {
-				conn.Close()
-			}
-			if (err != nil) != (old == "a closed port") || lookups.Load() != want {
-				t.Errorf("%s: %v after %d lookups, want %d", old, err, lookups.Load(), want)
-			}
-		})
-	}
-}
