@@ -73,6 +73,9 @@ func TestStepsForTheAddress(t *testing.T) {
 		"the stored machine name":    {stored: "machine"},
 		"another machine name":       {stored: "c1", copiesSnapshot: true},
 		"an IP address of Kafka 3.9": {stored: "10.0.0.1", configured: "c1", copiesSnapshot: true},
+		"an added domain":            {stored: "c1", configured: "c1.lan", copiesSnapshot: true},
+		"a dropped domain":           {stored: "k1.lan", configured: "K1", copiesSnapshot: true},
+		"a name that begins alike":   {stored: "new", configured: "new1", copiesSnapshot: true, mayStop: "brokers 4,5"},
 		"that of another voter":      {stored: "c1", configured: "c3", copiesSnapshot: true},
 		"all brokers call":           {stored: "c1", configured: "new1", copiesSnapshot: true, heard: []int32{4, 5}},
 		"no broker calls":            {stored: "c1", configured: "new1", copiesSnapshot: true, mayStop: "brokers 4,5"},
@@ -87,14 +90,14 @@ func TestStepsForTheAddress(t *testing.T) {
 			o.Stopped = []int32{3}
 			steps := recoverTwice(t, h, o, "", 2, 4, 5)
 			if test.mayStop != "" {
-				requireSteps(t, steps, "On "+test.mayStop+", .* leads to new1:9093.*, stop ", "Start node 1, and leave any other")
-				requireSteps(t, steps, "Start the other brokers")
+				requireSteps(t, steps, "On "+test.mayStop+", .* leads to new1:9093.* stop ", "Start node 1, and leave any other")
+				requireSteps(t, steps, "Start the other brokers", "On node 3, .* leads to new1:9093", "Give node 3")
 			} else {
 				forbidSteps(t, steps, "On broker")
 			}
 			if test.copiesSnapshot {
 				requireSteps(t, steps, `On node 2, .*\.checkpoint file from /n1/__cluster_metadata-0 `, "Start node 2 on its old")
-				forbidSteps(t, steps, `On node 3| on c\d`) // its log was not passed, and may be newer
+				forbidSteps(t, steps, `On node 3.*checkpoint| on c\d`) // the log of node 3 was not passed, and may be newer
 			} else {
 				requireSteps(t, steps, "Start node 2 on c2")
 				forbidSteps(t, steps, "checkpoint")
@@ -137,6 +140,7 @@ func TestCommandsAfterCombinedNodesHaveMoved(t *testing.T) {
 		"the old address":         {options: combined("c1", "b1"), asked: "--bootstrap-server b1:9092" + credentials},
 		"a new address":           {options: combined("new1", "own"), asked: "--bootstrap-server own:9094" + credentials},
 		"a broker without a host": {options: combined("new1", ""), asked: "--bootstrap-server new1:9094" + credentials},
+		"the machine's name":      {options: combined("", "own"), asked: "--bootstrap-server own:9094" + credentials},
 		"only node 2 is combined": {options: optionsAt(t, "new1"), asked: "--config F"},
 		"a broker has called":     {options: optionsAt(t, "new1"), heard: []int32{4}, asked: "--bootstrap-server b4:"},
 	} {

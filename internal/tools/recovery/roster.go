@@ -14,7 +14,6 @@ type roster struct {
 	silent  []int32 // the others that are not declared lost, even with a copy; they may run, or have crashed
 
 	stopsIfRestarted []int32 // the silent ones, if the start of a broker can delete records
-	stopsIfStranded  []int32 // the silent ones, if they may not know the address of the recovered node
 
 	lostDisks election.Lost
 	brokers   shell.Target // the running ones come first
@@ -49,8 +48,7 @@ func (s *Survey) roster(o Options, image *metadata.Image) roster {
 	}
 	r.lostDisks.AddBrokers(o.lostDisks(image)...)
 	r.brokers = election.Connection(image, o.BrokerListener, r.lostDisks, r.running)
-	if s.addressKind(o) == newAddress {
-		r.stopsIfStranded = r.silent
+	if s.addressKind(o) != listedAddress {
 		r.brokers = s.brokersAtNewAddresses(o, image, r)
 	}
 	if !s.controllersServeTools() {

@@ -55,8 +55,8 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 		steps = append(steps, stopRestartedStep(r.stopsIfRestarted))
 		leftRunning = "any other broker"
 	}
-	if len(r.stopsIfStranded) > 0 {
-		steps = append(steps, stopStrandedStep(r.stopsIfStranded, o))
+	if s.addressKind(o) == newAddress && len(r.silent) > 0 {
+		steps = append(steps, stopStrandedStep(r.silent, o))
 		leftRunning = "any other broker"
 	}
 	start := fmt.Sprintf("Start node %d, and leave %s running.", o.self(), leftRunning)
@@ -130,7 +130,7 @@ func (s *Survey) splitByDisk(voters []peer, o Options) (withDisk, empty []peer) 
 
 // voterSteps returns the steps that bring back one of the other voters, which return in the given order.
 func (s *Survey) voterSteps(p peer, order []peer, o Options, cluster shell.Target) []Step {
-	if s.addressKind(o) != listedAddress {
+	if s.addressKind(o) != listedAddress && !p.waitsEmpty(o.Attempts) {
 		return s.unlistedSteps(p, o, cluster)
 	}
 	if s.furthest().Dynamic {
