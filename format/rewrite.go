@@ -57,8 +57,8 @@ func (p *planner) planRewrite() error {
 	case h.hasRun.IsYes(): // or its predecessor on a lost disk, whose registration it has fetched
 		p.warning("%s; it stays as it is, because the node has run. "+
 			"Run the newer Kafka on this node, and name its release with --kafka-version. "+
-			`If you have lowered the levels, follow "Downgrade" in docs/upgrade.md instead. `+
-			"Only if the cluster's levels have never been too new for Kafka %v, and that server does not start, "+
+			`To go back after lowering the levels, first follow "Downgrade" in docs/upgrade.md. `+
+			"Only if the cluster has never had a level that Kafka %v lacks, and that server does not start, "+
 			"replace the node's metadata: see docs/replace-a-disk.md", what, o.Server)
 		return nil
 	case h.hasRun.IsUnknown():

@@ -130,7 +130,7 @@ func (s *session) removeAction(o *quorumOptions, dryRun urfave.Flag) *urfave.Com
 			dryRun,
 		},
 		Description: `Stop the controller first, or it may join again. With only two voters, turn its auto-join off,
-and stop it only afterwards.
+and remove it before you stop it.
 
 Example:
   kstorage quorum --bootstrap-controller localhost:9093 remove-controller --controller-id 3`,

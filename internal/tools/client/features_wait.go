@@ -154,7 +154,7 @@ func (w *levelWait) checkObservers(ctx context.Context, observers []Node) error 
 	for i, n := range observers {
 		if errors.Is(errs[i], syscall.ECONNREFUSED) {
 			behind.hints += "\n" + health.UnregisterFormerController(w.cluster.options.Connection, n.ID) +
-				"\na Kafka leader cannot do that below 4.4-IV2; in that case, wait for the brokers, with --bootstrap-server"
+				"\nif the leader cannot do that, wait for the brokers instead: pass --bootstrap-server"
 		}
 	}
 	return pendingError{behind}

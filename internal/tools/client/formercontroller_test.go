@@ -81,7 +81,7 @@ func TestWaitNamesAFormerController(t *testing.T) {
 		isSlow bool   // otherwise its port is closed
 		want   string // the start of the further lines of the fix
 	}{
-		"a former controller": {id: 4, want: unregisters4 + "\na Kafka leader cannot do that below 4.4-IV2"},
+		"a former controller": {id: 4, want: unregisters4 + "\nif the leader cannot do that, wait for the brokers"},
 		"a combined observer": {id: 4, isSlow: true},
 		"a voter":             {id: 2},
 	} {

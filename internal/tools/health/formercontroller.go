@@ -33,7 +33,7 @@ func (v *View) formerControllerFix(n *Node) string {
 	if v.leaderUnregistersControllers() {
 		return UnregisterFormerController(v.Connection, n.ID)
 	}
-	return fmt.Sprintf("if node %d is now only a broker, leave it running; "+
+	return fmt.Sprintf("if node %d is now only a broker, leave that broker running; "+
 		"a Kafka leader cannot unregister its controller below 4.4-IV2\n"+
 		"on its machine, with a new directory, %s", n.ID, UnregisterWayOut)
 }

@@ -100,7 +100,7 @@ type Registrations struct{ Broker, Controller bool }
 // UnregisterWayOut is the advice for a controller that a Kafka leader cannot unregister.
 const UnregisterWayOut = "start a controller of the new release with this node.id, formatted with " +
 	"--no-initial-controllers and without auto-join: it renews the registration\n" +
-	"then stop it; once metadata.version is 4.4-IV2, it can be unregistered"
+	"then stop that controller; once metadata.version is 4.4-IV2, it can be unregistered"
 
 // staticVoterWayOut is the advice for a static voter that is gone. The quorum cannot become dynamic without that voter.
 const staticVoterWayOut = "replace it under the same node.id, because a static quorum cannot remove a voter: " +
@@ -119,8 +119,8 @@ func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Probl
 	registered := n.Broker.IsYes() || n.Controller.IsYes()
 	switch {
 	case v.Watch.IsUp(id) && v.needsDowntime(id):
-		return refuse(ErrInvalidChange, "it is up", v.brokerOnlyHint(n)+
-			"the quorum has no majority without it, so remove it from the voters before you stop it: see docs/controllers.md")
+		return refuse(ErrInvalidChange, "it is up",
+			v.brokerOnlyHint(n)+"do not stop it yet, because the quorum needs its vote: see docs/controllers.md")
 	case v.Watch.IsUp(id):
 		return refuse(ErrInvalidChange, "it is up", v.brokerOnlyHint(n)+"stop it first")
 	case v.isStaticVoter(id):

@@ -116,7 +116,7 @@ func (v *View) quorumObstacles(r StopRequest) []string {
 	remaining, unreachable := v.votersWithout(r.NodeID)
 	switch {
 	case v.needsDowntime(r.NodeID) && !r.AllowDowntime:
-		return []string{fmt.Sprintf("a quorum of %s has no majority without it: add voters, or pass "+
+		return []string{fmt.Sprintf("a quorum of %s has no majority without it: add voters, or, only for a restart, pass "+
 			"--allow-downtime to accept that the quorum has no leader while the node is down",
 			problem.Counted(len(voters), "voter"))}
 	case v.needsDowntime(r.NodeID):

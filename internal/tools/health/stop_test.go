@@ -186,19 +186,27 @@ func TestUnseenNeverCountsAsGood(t *testing.T) {
 
 // Once one of two voters has stopped, no leader can remove it.
 func TestUnregisterDoesNotAdviseStoppingANeededVoter(t *testing.T) {
-	const removeFirst = "remove it from the voters before you stop it"
+	const keepsRunning = "do not stop it yet"
 	for name, test := range map[string]struct {
 		cluster cluster
 		fix     string
 	}{
-		"the only voter":      {cluster{voters: ids(1)}, removeFirst},
-		"one of two voters":   {cluster{voters: ids(1, 2)}, removeFirst},
+		"the only voter":      {cluster{voters: ids(1)}, keepsRunning},
+		"one of two voters":   {cluster{voters: ids(1, 2)}, keepsRunning},
 		"one of three voters": {cluster{voters: ids(1, 2, 3)}, "stop it first"},
 		"an observer":         {cluster{voters: ids(2, 3), observers: ids(1)}, "stop it first"},
 	} {
 		if _, p := CanUnregister(test.cluster.view(), 1, false); !strings.Contains(p.Fix, test.fix) {
 			t.Errorf("%s: %s", name, p.Fix)
 		}
+	}
+}
+
+// --can-stop also guards a removal, which cannot finish during the downtime.
+func TestDowntimeIsOfferedOnlyForARestart(t *testing.T) {
+	verdict, _ := CanStop(cluster{voters: ids(1, 2)}.view(), StopRequest{NodeID: 1})
+	if !strings.Contains(verdict.Reason, "only for a restart, pass --allow-downtime") {
+		t.Error(verdict.Reason)
 	}
 }
 
