@@ -30,6 +30,8 @@ func (c *Cluster) outageIn(ctx context.Context, v *health.View) *election.Outage
 			outage.Down = append(outage.Down, id)
 		case !n.Unfenced.IsYes(), n.Responds.IsNo():
 			outage.Starting = append(outage.Starting, id)
+		default:
+			outage.AnyServes = true
 		}
 	}
 	silent := v.Watch.Silent(q.Voters)

@@ -162,6 +162,32 @@ func TestSurveyOutlastsSessionsOfBrokersWithClosedPorts(t *testing.T) {
 	}
 }
 
+// Kafka 3.9 begins to check the sessions when a broker registers or sends a heartbeat, so waiting would never end.
+func TestWayOutIfNoBrokerIsEverFenced(t *testing.T) {
+	for _, running := range []int{0, 1} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			respond := func(q kmsg.Request) (kmsg.Response, error) {
+				response, err := m.respond(1, q)
+				if r, ok := response.(*kmsg.DescribeQuorumResponse); ok {
+					p := &r.Topics[0].Partitions[0]
+					p.Observers = p.Observers[len(p.Observers)-running:]
+				}
+				return response, err
+			}
+			nodes := network{"c1:1": speaks(t, append([]int16{int16(kmsg.Fetch)}, quorumAPIs...), respond)}
+			if running > 0 {
+				nodes["b6:1"] = m.network()["b6:1"]
+			}
+			r, err := election.Run(t.Context(), m.client(nodes, "c1:1").Elections(), election.Lost{}, "", nil)
+			advisesStart := strings.Contains(strings.Join(r.Risks, "\n"), "start only one broker")
+			if err != nil || r.Done() || advisesStart != (running == 0) {
+				t.Errorf("with %d running brokers: %q, %v", running, r.Risks, err)
+			}
+		})
+	}
+}
+
 // Broker 4 leads, and stays unreachable beside brokers that respond.
 func TestFailedLeaderGetsOnlyAThirdOfTheTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

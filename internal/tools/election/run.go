@@ -16,6 +16,7 @@ type Outage struct {
 	Online     iter.Seq2[Key, metadata.Brokers] // the other partitions, with their ISRs; nil: none
 	Down       []int32                          // the brokers with replicas whose nodes do not fetch the metadata
 	Starting   []int32                          // those whose nodes fetch it, but that are not in service
+	AnyServes  bool                             // a broker with replicas is neither down nor starting
 	Addresses  map[int32]string                 // of the brokers
 	Voters     int
 	VotersUp   []int32
