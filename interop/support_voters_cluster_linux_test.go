@@ -33,6 +33,8 @@ type voterCluster struct {
 	ours     int            // the node that runs kstorage, or 0
 	tls      []string       // the settings of all nodes and clients; nil: no TLS
 	written  map[string]int // the number of acknowledged records, by topic
+
+	resolvesLate int // the node whose new name leads nowhere during its first start, or 0
 }
 
 const voterMachines = 6

@@ -44,6 +44,14 @@ func TestRecoveryAtNewAddresses(t *testing.T) {
 			c.stopWithoutLeader(4, 5, 6)
 			c.recoverAndCrash(follower, c.ids()...)
 		},
+		// The node's first registration times out, so Kafka 3.9 keeps describing it with its old address.
+		"late DNS": func(c *voterCluster) {
+			c.add(shipped.Controller, old, 1, 2, 3)
+			c.add(shipped.Broker, old, 4)
+			c.resolvesLate = c.moveControllers()
+			killServers(c.servers[4])
+			c.recoverAndCrash(c.resolvesLate, c.ids()...)
+		},
 		// The operator leaves the brokers to the printed steps. Broker 6 knows the new addresses, and needs no copy.
 		"running brokers": func(c *voterCluster) {
 			c.add(shipped.Controller, old, 1, 2, 3)
@@ -130,6 +138,11 @@ func (c *voterCluster) takeStep(id int, text, command string) {
 		c.stopWithoutLeader(brokersIn(text)...)
 	case printedSnapshotDir.MatchString(text):
 		copyNewestSnapshot(c.t, printedSnapshotDir.FindStringSubmatch(text)[1], c.nodes[id])
+	case begins("Start node") && id == c.resolvesLate:
+		c.machines[id-1].setNames(c.t, fmt.Sprint("kafka", id), fmt.Sprintf("%s kafka%d", ipOf("old", id), id))
+		c.start(id)
+		c.servers[id].wait(c.t, "channel manager timed out")
+		c.resolve("kafka")
 	case begins("Start node"):
 		c.start(id)
 	case begins("Restart broker"):
@@ -138,8 +151,13 @@ func (c *voterCluster) takeStep(id int, text, command string) {
 		}
 	case begins("Before you start another broker"):
 		c.elect(id, command)
-	case begins("Start the other brokers"):
+	case begins("Start the other brokers"), begins("Start broker"):
 		c.start(c.brokers()...)
+	case begins("Wait until it leads"):
+		if strings.Contains(c.paste(id, command).stderr, "restart it, because Kafka may not repeat") {
+			c.systemctl(id, "restart kafka")
+		}
+		c.succeed(id, command)
 	case begins("Wait "), begins("On the machine of"):
 		c.succeed(id, command)
 	default:
@@ -164,11 +182,12 @@ func (c *voterCluster) elect(id int, command string) {
 		if r.exit == 0 {
 			return nil
 		}
+		if strings.Contains(r.stderr, "start only one broker") {
+			c.start(c.brokers()[0])
+		}
 		if step := printedFirstStep.FindStringSubmatch(r.stdout); step != nil {
 			if strings.HasPrefix(step[1], "Start broker") {
-				broker := brokersIn(step[1])[0]
-				c.start(broker)
-				c.servers[broker].wait(c.t, started)
+				c.start(brokersIn(step[1])[0])
 			}
 			command = cmp.Or(step[2], command)
 		}

@@ -53,6 +53,10 @@ func (d *discovery) explainUnreached(ctx context.Context, leader Node, err error
 		setting = fmt.Sprintf("advertised.listeners of node %d", leader.ID)
 	}
 	fix := "a server on this machine needs that address: make it reachable, or correct " + setting
+	if stored, found := d.endpointOf(q, leader); found && q.Dynamic() && stored.Address() != leader.Address {
+		fix += fmt.Sprintf("\nif node %d already advertises %s, restart it, "+
+			"because Kafka may not repeat a failed registration", leader.ID, stored.Address()) // KAFKA-20247
+	}
 	return &problem.Problem{Where: cause.Text, Fix: strings.TrimSpace(f.Fix.Node + "\n" + fix), Err: cause}
 }
 

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 )
 
@@ -85,6 +87,24 @@ func TestUnregisteredLeaderNeedsItsEndpoint(t *testing.T) {
 		v, _ := HealthQuestion{}.Ask(t.Context(), m.client(network{"c-tunnel:1": m.network()["c1:1"]}, "c-tunnel:1"))
 		checkVerdict(t, "through a tunnel", v, "does not reach it at c1:1")
 	})
+}
+
+// The voters have the address c1:1, which this machine does not reach either.
+func TestLeaderWithAnOutdatedRegistration(t *testing.T) {
+	for registered, advisesRestart := range map[string]bool{"old": true, "c1": false} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			described := m.describeCluster(1).(*kmsg.DescribeClusterResponse)
+			described.Brokers[0].Host = registered
+			c := m.client(network{"c-tunnel:1": responding(m.network()["c1:1"], described)}, "c-tunnel:1")
+			c.options.Server = routeOf("")
+			_, err := HealthQuestion{}.Ask(t.Context(), c)
+			p, isProblem := errors.AsType[*problem.Problem](err)
+			if !isProblem || strings.Contains(p.Fix, "if node 1 already advertises c1:1, restart it") != advisesRestart {
+				t.Errorf("registered at %s: %#v", registered, err)
+			}
+		})
+	}
 }
 
 // The quorum has become dynamic, and the node's file still has controller.quorum.voters.
