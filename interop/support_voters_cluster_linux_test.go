@@ -39,12 +39,16 @@ type voterCluster struct {
 
 const voterMachines = 6
 
-// forOldestAndNewest runs a sweep on an empty cluster of each of these two releases.
 func forOldestAndNewest(t *testing.T, test func(c *voterCluster)) {
+	forReleases(t, []string{lab.kafka.version, kafkajars.Patch("3.9")}, test)
+}
+
+// forReleases runs a sweep on an empty cluster of each of these releases.
+func forReleases(t *testing.T, versions []string, test func(c *voterCluster)) {
 	sweep.Only(t)
 	requireMachines(t)
 	t.Parallel()
-	for _, version := range []string{lab.kafka.version, kafkajars.Patch("3.9")} {
+	for _, version := range versions {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			c := &voterCluster{t: t, nodes: map[int]*node{}, servers: map[int]*server{}, written: map[string]int{}}
