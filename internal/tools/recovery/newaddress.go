@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/election"
 )
 
@@ -21,47 +23,94 @@ import (
 type addressKind string
 
 const (
-	listedAddress   addressKind = "listed"   // the old voters have it for this node
-	unlistedAddress addressKind = "unlisted" // they lack it, but it may be an old address in another spelling
+	listedAddress   addressKind = "listed"   // each old voter has it for this node
+	unlistedAddress addressKind = "unlisted" // a voter may not find it, but the brokers may know it
 	newAddress      addressKind = "new"      // the configuration names it, and the old cluster has not used it
 )
 
 func (s *Survey) addressKind(o Options) addressKind {
-	if earlier, _ := o.earlier.Get(); earlier.AddressKind != "" {
+	earlier, isRepeated := o.earlier.Get()
+	if earlier.AddressKind != "" && s.isRecovered(o) {
 		return earlier.AddressKind
 	}
 	from := s.furthest()
-	var listed, used []string
-	for _, v := range from.Voters {
-		if v.NodeID == o.self() {
-			listed = v.Addresses
-		}
-	}
+	var registered []string // Kafka before 4.1 rarely updates the voters to these addresses
 	if registration := from.Image.Controller(o.self()); registration != nil {
-		used = addressesOf(registration.Endpoints) // Kafka before 4.1 rarely updates the voters to that address
-		if !o.earlier.IsUnknown() {                // an older release has replaced the voters, and stored no kind
-			listed = used
-		}
+		registered = addressesOf(registration.Endpoints)
 	}
+	listed := listedAddresses(from, o.self())
+	if isRepeated && len(registered) > 0 { // a run of an older release, or at another address, has replaced the voters
+		listed = registered
+	}
+	used := slices.Concat(listed, registered)
 	for _, p := range s.formerVoters(o) {
 		used = append(used, p.addresses...)
 	}
 
-	isOwn := func(address string) bool { return strings.EqualFold(address, o.address()) }
 	mayBeOwn := func(address string) bool { return isSpellingOf(address, o.address()) }
 	switch {
-	case !from.Dynamic, slices.ContainsFunc(listed, isOwn):
+	case !from.Dynamic, o.isAmong(listed) && !s.anyVoterMissesLeader(o):
 		return listedAddress
-	case o.UsesMachineName, slices.ContainsFunc(slices.Concat(listed, used), mayBeOwn):
+	case o.UsesMachineName, slices.ContainsFunc(used, mayBeOwn):
 		return unlistedAddress
 	}
 	return newAddress
 }
 
-// isSpellingOf reports whether two addresses differ only in their case, or in that one of them lacks the domain.
+// anyVoterMissesLeader reports whether the log of another voter may not lead it to the recovered node. That log can
+// lack an address that the recovered node has stored during a short leadership. And if two voters share an address in
+// it, Kafka's former leader can connect to itself, and exit.
+func (s *Survey) anyVoterMissesLeader(o Options) bool {
+	for _, p := range s.formerVoters(o) {
+		for _, c := range s.Copies {
+			if p.hasLogIn(c) && (!o.isAmong(listedAddresses(c, o.self())) || hasSharedAddress(c.Voters)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// listedAddresses returns the addresses that a log has for a voter.
+func listedAddresses(c *storedlog.Copy, id int32) []string {
+	for _, v := range c.Voters {
+		if v.NodeID == id {
+			return v.Addresses
+		}
+	}
+	return nil
+}
+
+func hasSharedAddress(voters []storedlog.Voter) bool {
+	owners := map[string]int32{}
+	for _, v := range voters {
+		for _, address := range v.Addresses {
+			if owner, isTaken := owners[address]; isTaken && owner != v.NodeID {
+				return true
+			}
+			owners[address] = v.NodeID
+		}
+	}
+	return false
+}
+
+// isAmong reports whether the recovered node has one of these addresses.
+func (o Options) isAmong(addresses []string) bool {
+	return slices.ContainsFunc(addresses, func(a string) bool { return normalize(a) == normalize(o.address()) })
+}
+
+// normalize returns a name in lower case, and an IP address without the zeros that Java spells out.
+func normalize(address string) string {
+	if parsed, err := netip.ParseAddrPort(address); err == nil {
+		return parsed.String()
+	}
+	return strings.ToLower(address)
+}
+
+// isSpellingOf reports whether two addresses are the same, except that one of them may lack the domain.
 func isSpellingOf(a, b string) bool {
-	hostA, portA, _ := net.SplitHostPort(strings.ToLower(a))
-	hostB, portB, _ := net.SplitHostPort(strings.ToLower(b))
+	hostA, portA, _ := net.SplitHostPort(normalize(a))
+	hostB, portB, _ := net.SplitHostPort(normalize(b))
 	return portA == portB && (strings.HasPrefix(hostA+".", hostB+".") || strings.HasPrefix(hostB, hostA+"."))
 }
 

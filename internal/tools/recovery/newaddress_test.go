@@ -18,7 +18,7 @@ import (
 // optionsAt are those of controller 1, with a host in its listener, and more lines in its file.
 func optionsAt(t *testing.T, host string, lines ...string) Options {
 	conf := configOf(t, slices.Concat([]string{"listeners=CONTROLLER://" + host + ":9093"}, lines)...)
-	o := NewOptions(conf, voterAt(cmp.Or(host, "machine")))
+	o := NewOptions(conf, voterAt(cmp.Or(strings.Trim(host, "[]"), "machine")))
 	o.Arguments = shell.Target{"--config", "F"}
 	return o
 }
@@ -69,6 +69,7 @@ func TestStepsForTheAddress(t *testing.T) {
 	}{
 		"the stored address":         {stored: "c1", configured: "c1"},
 		"upper case":                 {stored: "c1", configured: "C1"},
+		"the zeros of IPv6":          {stored: "fd00:0:0:0:0:0:0:1", configured: "[fd00::1]"},
 		"an outdated registration":   {stored: "new1", configured: "new1"},
 		"the stored machine name":    {stored: "machine"},
 		"another machine name":       {stored: "c1", copiesSnapshot: true},
@@ -103,6 +104,60 @@ func TestStepsForTheAddress(t *testing.T) {
 				forbidSteps(t, steps, "checkpoint")
 			}
 		})
+	}
+}
+
+// Node 1 has led for a moment, and has stored its new address only in its own log.
+func TestEachVotersLogCounts(t *testing.T) {
+	atLocalhost := func(id int) raft.Voter {
+		v := voterWith(id)
+		v.Endpoints[0].Host = "localhost"
+		return v
+	}
+	for name, test := range map[string]struct {
+		behind         int // the node that lacks the last voter set
+		voters         []raft.Voter
+		copiesSnapshot bool
+	}{
+		"a voter lacks the address":      {2, []raft.Voter{voterWith(1), voterWith(2), voterWith(3)}, true},
+		"a broker lacks it":              {4, []raft.Voter{voterWith(1), voterWith(2), voterWith(3)}, false},
+		"two voters share an address":    {2, []raft.Voter{voterAt("new1"), atLocalhost(2), atLocalhost(3)}, true},
+		"a voter has only fallen behind": {2, []raft.Voter{voterAt("new1"), voterWith(2), voterWith(3)}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := crashdisk.New()
+			h := bootstrapped(t).voters(test.voters...)
+			dirs := map[int]string{test.behind: h.store(d, test.behind)}
+			h.voters(voterAt("new1"), test.voters[1], test.voters[2])
+			for _, id := range []int{1, 2, 4, 5} {
+				if id != test.behind {
+					dirs[id] = h.store(d, id)
+				}
+			}
+			steps := stepLines(mustPlan(t, d, optionsAt(t, "new1"), dirs[1], dirs[2], dirs[4], dirs[5]))
+			if strings.Contains(steps, ".checkpoint") != test.copiesSnapshot {
+				t.Error(steps)
+			}
+			forbidSteps(t, steps, "On broker")
+		})
+	}
+}
+
+// The operator corrects the address before the first start. The snapshot of the first run lacks the other voters.
+func TestAddressChangesBetweenTwoRuns(t *testing.T) {
+	for _, hosts := range [][2]string{{"c1", "new1"}, {"typo", "new1"}, {"new1", "new1.lan"}, {"typo", "c1"}} {
+		d := crashdisk.New()
+		h := bootstrapped(t).controller(1)
+		dirs := []string{h.store(d, 1), h.store(d, 2), h.store(d, 4), h.store(d, 5)}
+		o := optionsAt(t, hosts[1])
+		o.Heard = callsOf(4) // only at the second address
+		o.Heard.Fetchers[0].End = raft.EpochEnd{Epoch: h.epoch, EndOffset: h.next}
+		want := mustPlan(t, d, o, dirs...)
+		must(t, mustPlan(t, d, optionsAt(t, hosts[0]), dirs...).write(d))
+		o.earlier = Compare([]*storedlog.Copy{readCopy(t, d, o.Directory)}, nil).readSummary(d, o)
+		if got := mustPlan(t, d, o, dirs...); got.Recovered || !slices.Equal(got.Steps, want.Steps) {
+			t.Errorf("at %q, the second run has\n%s\ninstead of\n%s", hosts, stepLines(got), stepLines(want))
+		}
 	}
 }
 

@@ -241,14 +241,22 @@ func (s *Survey) judgeControllers(o Options) (unchecked []int32, err error) {
 
 // isRecovered reports whether the node has the furthest copy, and is its only voter.
 func (s *Survey) isRecovered(o Options) bool {
+	if !s.continuesOwnLog(o) {
+		return false
+	}
+	from := s.furthest()
+	isOnlyVoter := reflect.DeepEqual(from.Voters, []storedlog.Voter{storedlog.VoterOf(o.Controller)})
+	recoveredStatic := !from.Dynamic && awaitsFirstStart(from) // the snapshot of a static quorum has no voters
+	return isOnlyVoter || recoveredStatic
+}
+
+// continuesOwnLog reports whether the node has the furthest copy, and that copy is readable.
+func (s *Survey) continuesOwnLog(o Options) bool {
 	if len(s.Copies) == 0 {
 		return false
 	}
 	from := s.furthest()
-	isOwnLog := from.Path == o.Directory && !from.Backup && from.Image != nil
-	isOnlyVoter := reflect.DeepEqual(from.Voters, []storedlog.Voter{storedlog.VoterOf(o.Controller)})
-	recoveredStatic := !from.Dynamic && awaitsFirstStart(from) // the snapshot of a static quorum has no voters
-	return isOwnLog && (isOnlyVoter || recoveredStatic)
+	return from.Path == o.Directory && !from.Backup && from.Image != nil
 }
 
 // awaitsFirstStart reports whether the node of a copy was recovered, and has not run since.

@@ -67,7 +67,8 @@ func (s *Survey) controllersServeTools() bool {
 // is never nil. An open port does not count, because a proxy may accept connections for a stopped broker.
 func (s *Survey) brokersLeftRunning(o Options) []int32 {
 	callers := fetcherIDs(o, func(Fetcher) bool { return true })
-	if earlier, _ := o.earlier.Get(); earlier.Running != nil { // a repeated run does not wait for the calls
+	earlier, _ := o.earlier.Get()
+	if earlier.Running != nil && s.isRecovered(o) { // a run that writes nothing does not wait for the calls
 		callers = earlier.Running
 	}
 	restarted := s.restartedBrokers(o)

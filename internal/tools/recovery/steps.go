@@ -177,8 +177,8 @@ func acceptLossCommand(node shell.Target) string {
 // brokersBehind returns the brokers that lack changes of the furthest copy. A running Kafka broker gets these changes
 // as a snapshot, and does not notice in it which replicas have moved away. So it must restart.
 func (s *Survey) brokersBehind(o Options) (ids []int32) {
-	if s.isRecovered(o) { // a snapshot does not show at which offset the metadata last changed
-		earlier, _ := o.earlier.Get()
+	earlier, isRepeated := o.earlier.Get()
+	if isRepeated || s.isRecovered(o) { // a snapshot does not show at which offset the metadata last changed
 		return earlier.Behind
 	}
 	from := s.furthest()
@@ -270,10 +270,13 @@ func (o Options) argumentsOf(p peer) shell.Target {
 // hasDisk reports whether a controller still has its log: this run or the first one has a copy, and no empty node has
 // replaced it.
 func (s *Survey) hasDisk(p peer, o Options) bool {
-	isItsLog := func(c *storedlog.Copy) bool { return c.NodeID == p.nodeID && isWhole(c) && c.EndOffset > 0 }
 	earlier, _ := o.earlier.Get()
 	wasCopied := slices.Contains(earlier.WithDisk, p.nodeID) && !o.declaresLost(p.nodeID)
-	return (wasCopied || slices.ContainsFunc(s.Copies, isItsLog)) && !p.waitsEmpty(o.Attempts)
+	return (wasCopied || slices.ContainsFunc(s.Copies, p.hasLogIn)) && !p.waitsEmpty(o.Attempts)
+}
+
+func (p peer) hasLogIn(c *storedlog.Copy) bool {
+	return c.NodeID == p.nodeID && isWhole(c) && c.EndOffset > 0
 }
 
 // dynamicSteps brings back one voter of a dynamic quorum.

@@ -50,9 +50,10 @@ func (m summary) write(fsys disk.FS, kept string) error {
 	return disk.TempBytes(fsys, filepath.Join(kept, summaryName), filePerm, append(text, '\n'))
 }
 
-// readSummary returns the summary of the recovery after which the node has not run yet.
+// readSummary returns the summary of the recovery after which the node has not run yet. The node's address may have
+// changed since, so that this run recovers it again.
 func (s *Survey) readSummary(fsys disk.FS, o Options) evidence.Value[summary] {
-	if !s.isRecovered(o) || !awaitsFirstStart(s.furthest()) {
+	if !s.continuesOwnLog(o) || !awaitsFirstStart(s.furthest()) {
 		return evidence.Missing[summary]("the node does not wait for its first start after a recovery")
 	}
 	name := filepath.Join(o.Directory, checkpoint.MetadataDir, keptName(s.furthest().Epoch), summaryName)
