@@ -53,7 +53,9 @@ func (d *discovery) explainUnreached(ctx context.Context, leader Node, err error
 		setting = fmt.Sprintf("advertised.listeners of node %d", leader.ID)
 	}
 	fix := "a server on this machine needs that address: make it reachable, or correct " + setting
-	if stored, found := d.endpointOf(q, leader); found && q.Dynamic() && stored.Address() != leader.Address {
+	// Among several voters, only a check shows whether the quorum can spare the leader.
+	stored, found := d.endpointOf(q, leader)
+	if found && q.Dynamic() && len(q.Voters) == 1 && stored.Address() != leader.Address {
 		fix += fmt.Sprintf("\nif node %d already advertises %s, restart it, "+
 			"because Kafka may not repeat a failed registration", leader.ID, stored.Address()) // KAFKA-20247
 	}

@@ -91,17 +91,26 @@ func TestUnregisteredLeaderNeedsItsEndpoint(t *testing.T) {
 
 // The voters have the address c1:1, which this machine does not reach either.
 func TestLeaderWithAnOutdatedRegistration(t *testing.T) {
-	for registered, advisesRestart := range map[string]bool{"old": true, "c1": false} {
+	for name, test := range map[string]struct {
+		registered     string
+		voters         []int32
+		advisesRestart bool
+	}{
+		"the only voter":       {"old", []int32{1}, true},
+		"one of three voters":  {"old", []int32{1, 2, 3}, false},
+		"a right registration": {"c1", []int32{1}, false},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(t)
+			m.voters = test.voters
 			described := m.describeCluster(1).(*kmsg.DescribeClusterResponse)
-			described.Brokers[0].Host = registered
+			described.Brokers[0].Host = test.registered
 			c := m.client(network{"c-tunnel:1": responding(m.network()["c1:1"], described)}, "c-tunnel:1")
 			c.options.Server = routeOf("")
 			_, err := HealthQuestion{}.Ask(t.Context(), c)
 			p, isProblem := errors.AsType[*problem.Problem](err)
-			if !isProblem || strings.Contains(p.Fix, "if node 1 already advertises c1:1, restart it") != advisesRestart {
-				t.Errorf("registered at %s: %#v", registered, err)
+			if !isProblem || strings.Contains(p.Fix, "if node 1 already advertises c1:1, restart it") != test.advisesRestart {
+				t.Errorf("%s: %#v", name, err)
 			}
 		})
 	}
