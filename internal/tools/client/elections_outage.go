@@ -18,7 +18,7 @@ func (c *Cluster) outageIn(ctx context.Context, v *health.View) *election.Outage
 	partitions, _ := v.Partitions.Get()
 	outage := &election.Outage{
 		ClusterID: q.ClusterID, Partitions: v.Offline, Online: onlineAmong(partitions), Voters: len(q.Voters),
-		FailedLeaders: v.FailedLeaders(),
+		FailedLeaders: v.FailedLeaders(), MayNeverFence: v.MayNeverFence(),
 	}
 	outage.Addresses = map[int32]string{}
 	for id, n := range v.Nodes {
@@ -30,8 +30,6 @@ func (c *Cluster) outageIn(ctx context.Context, v *health.View) *election.Outage
 			outage.Down = append(outage.Down, id)
 		case !n.Unfenced.IsYes(), n.Responds.IsNo():
 			outage.Starting = append(outage.Starting, id)
-		default:
-			outage.AnyServes = true
 		}
 	}
 	silent := v.Watch.Silent(q.Voters)

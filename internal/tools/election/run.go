@@ -16,12 +16,13 @@ type Outage struct {
 	Online     iter.Seq2[Key, metadata.Brokers] // the other partitions, with their ISRs; nil: none
 	Down       []int32                          // the brokers with replicas whose nodes do not fetch the metadata
 	Starting   []int32                          // those whose nodes fetch it, but that are not in service
-	AnyServes  bool                             // a broker with replicas is neither down nor starting
 	Addresses  map[int32]string                 // of the brokers
 	Voters     int
 	VotersUp   []int32
 	// FailedLeaders describes each broker that has failed, but leads partitions until it is fenced.
 	FailedLeaders []string
+	// MayNeverFence is set if the leader may fence these brokers only once a broker runs.
+	MayNeverFence bool
 	// Unchecked says why a leader may have crashed unnoticed, if the timeout was too short to find that out.
 	Unchecked string
 	// Unclean has the setting of each topic in which a replica is out of sync, if any partition is offline.

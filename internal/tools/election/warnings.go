@@ -15,9 +15,10 @@ func (p Plan) Warnings(o *Outage, lost Lost) (warnings []string) {
 			"seconds, and stop that broker if it stays so")
 	}
 	hasOwnSteps := len(p.With(StartEmpty)) < len(p)
-	if len(o.FailedLeaders) > 0 && !o.AnyServes && !hasOwnSteps {
-		warnings = append(warnings, "a new leader of Kafka 3.9 fences no broker while all are stopped. In that case, "+
-			"save the replicas, start only one broker that has its disks, and run this command again")
+	if len(o.FailedLeaders) > 0 && o.MayNeverFence && !hasOwnSteps {
+		warnings = append(warnings, "Kafka 3.9 may fence no broker while all are stopped. Only if the leader runs that "+
+			"release, and no broker has run for a minute: save the replicas, start only one broker that has its disks, "+
+			"and run this command again")
 	}
 	if o.Unchecked != "" {
 		warnings = append(warnings, "the brokers could not be checked within the timeout, so partitions may still go "+

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 	"pgregory.net/rapid"
 
+	"kstorage/features"
 	"kstorage/internal/base/evidence"
 )
 
@@ -292,5 +293,30 @@ func TestStaleFollowerWaitsForStaleLeader(t *testing.T) {
 	leader, err := CanStop(c.view(), StopRequest{NodeID: 5})
 	if err != nil || !leader.Allowed {
 		t.Errorf("the leader: %+v, %v", leader, err)
+	}
+}
+
+func TestOnlyKafka39MayNeverFence(t *testing.T) {
+	for name, test := range map[string]struct {
+		level         string
+		down          []int32 // of the combined node 1, and the brokers 4 and 5
+		brokerOfVoter evidence.Fact
+		want          bool
+	}{
+		"no broker runs":         {level: "3.9", down: ids(4, 5), brokerOfVoter: evidence.No(), want: true},
+		"a newer level":          {level: "4.0", down: ids(4, 5), brokerOfVoter: evidence.No()},
+		"a broker is starting":   {level: "3.9", down: ids(4), brokerOfVoter: evidence.No()},
+		"a combined node serves": {level: "3.9", down: ids(4, 5), brokerOfVoter: evidence.Yes()},
+	} {
+		v := cluster{voters: ids(1), brokers: ids(1, 4, 5), down: test.down, fenced: ids(5)}.view()
+		level, err := features.ParseVersion(test.level, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		v.SetLevels([]features.Level{{Name: features.MetadataVersionName, Level: int16(level)}}, v.Watch.Last)
+		v.Node(1).Responds = test.brokerOfVoter
+		if v.MayNeverFence() != test.want {
+			t.Errorf("%s: got %v", name, !test.want)
+		}
 	}
 }
