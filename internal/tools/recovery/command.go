@@ -242,7 +242,7 @@ func (c *Command) gather(ctx context.Context, s *Survey, o Options) Options {
 	return o
 }
 
-// warnings says which brokers the plan could not check, or treats differently than the first run.
+// warnings says which brokers the plan could not check, and how the plan differs from that of the first run.
 func warnings(p *Plan, o Options) (texts []string) {
 	if o.Heard.Err != nil {
 		texts = append(texts, "this command could not listen for brokers, so it has checked only those that the copies "+
@@ -254,6 +254,10 @@ func warnings(p *Plan, o Options) (texts []string) {
 				"If this node's disk may be older than that broker's, pass its copy with --from",
 			" have not reported where their metadata logs end. "+
 				"If this node's disk may be older than theirs, pass their copies with --from"))
+	}
+	if !p.Recovered && !o.earlier.IsUnknown() {
+		texts = append(texts, "this recovery follows an earlier recovery with other settings. "+
+			"To undo both, also run the undo command of the earlier one")
 	}
 	if ids := o.noLongerLost(); len(ids) > 0 {
 		texts = append(texts, "the recovery has counted "+problem.Named("broker", ids)+" as lost, but these steps do not. "+
