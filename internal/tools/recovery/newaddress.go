@@ -19,37 +19,24 @@ import (
 
 // This file has the rules for a dynamic quorum whose other nodes may not know the address of the recovered node.
 
-// addressKind says what the old cluster knows of the recovered node's address. The summary stores it.
-type addressKind string
+// addressKind says what the old cluster knows of the recovered node's address.
+type addressKind int
 
 const (
-	listedAddress   addressKind = "listed"   // each old voter has it for this node
-	unlistedAddress addressKind = "unlisted" // a voter may not find it, but the brokers may know it
-	newAddress      addressKind = "new"      // the configuration names it, and the old cluster has not used it
+	listedAddress   addressKind = iota // each old voter finds the node there
+	unlistedAddress                    // a voter may not find it, but the brokers may know the address
+	newAddress                         // the configuration names it, and the old cluster has not used it
 )
 
 func (s *Survey) addressKind(o Options) addressKind {
-	earlier, isRepeated := o.earlier.Get()
-	if earlier.AddressKind != "" && s.isRecovered(o) {
-		return earlier.AddressKind
-	}
-	from := s.furthest()
-	var registered []string // Kafka before 4.1 rarely updates the voters to these addresses
-	if registration := from.Image.Controller(o.self()); registration != nil {
-		registered = addressesOf(registration.Endpoints)
-	}
-	listed := listedAddresses(from, o.self())
-	if isRepeated && len(registered) > 0 { // a run of an older release, or at another address, has replaced the voters
-		listed = registered
-	}
-	used := slices.Concat(listed, registered)
+	old := s.oldAddresses(o)
+	used := slices.Concat(old.Listed, s.registeredAddresses(o))
 	for _, p := range s.formerVoters(o) {
 		used = append(used, p.addresses...)
 	}
-
 	mayBeOwn := func(address string) bool { return isSpellingOf(address, o.address()) }
 	switch {
-	case !from.Dynamic, o.isAmong(listed) && !s.anyVoterMissesLeader(o):
+	case !s.furthest().Dynamic, o.isAmong(old.Listed) && !old.Misleading:
 		return listedAddress
 	case o.UsesMachineName, slices.ContainsFunc(used, mayBeOwn):
 		return unlistedAddress
@@ -57,38 +44,59 @@ func (s *Survey) addressKind(o Options) addressKind {
 	return newAddress
 }
 
-// anyVoterMissesLeader reports whether the log of another voter may not lead it to the recovered node. That log can
-// lack an address that the recovered node has stored during a short leadership. And if two voters share an address in
-// it, Kafka's former leader can connect to itself, and exit.
-func (s *Survey) anyVoterMissesLeader(o Options) bool {
+// oldAddresses is what the voter sets from before the recovery say about the recovered node. The summary stores it.
+type oldAddresses struct {
+	Listed     []string `json:"listed"`     // in the furthest copy
+	Misleading bool     `json:"misleading"` // the log of another voter may not lead to these addresses
+}
+
+func (s *Survey) oldAddresses(o Options) oldAddresses {
+	old := oldAddresses{Listed: listedAddresses(s.furthest(), o.self())}
+	earlier, isRepeated := o.earlier.Get()
+	registered := s.registeredAddresses(o)
+	switch {
+	case earlier.Own != nil:
+		old = *earlier.Own
+	case isRepeated && len(registered) > 0: // an older release has replaced the voters, and has not stored them
+		old.Listed = registered
+	}
 	for _, p := range s.formerVoters(o) {
 		for _, c := range s.Copies {
-			if p.hasLogIn(c) && (!o.isAmong(listedAddresses(c, o.self())) || hasSharedAddress(c.Voters)) {
-				return true
+			// A node that has led for a moment may have stored its address only in its own log.
+			differs := !slices.Equal(listedAddresses(c, o.self()), old.Listed)
+			if p.hasLogIn(c) && (differs || hasSharedAddress(c.Voters)) {
+				old.Misleading = true
 			}
 		}
 	}
-	return false
+	return old
 }
 
-// listedAddresses returns the addresses that a log has for a voter.
+// registeredAddresses can be newer than those in the voter set, which Kafka before 4.1 rarely updates.
+func (s *Survey) registeredAddresses(o Options) []string {
+	if registration := s.furthest().Image.Controller(o.self()); registration != nil {
+		return addressesOf(registration.Endpoints)
+	}
+	return nil
+}
+
+// listedAddresses returns the sorted addresses that a log has for a voter.
 func listedAddresses(c *storedlog.Copy, id int32) []string {
 	for _, v := range c.Voters {
 		if v.NodeID == id {
-			return v.Addresses
+			return slices.Sorted(slices.Values(v.Addresses))
 		}
 	}
 	return nil
 }
 
+// hasSharedAddress reports whether two voters have the same addresses. Kafka's former leader can then connect to
+// itself, and exit.
 func hasSharedAddress(voters []storedlog.Voter) bool {
-	owners := map[string]int32{}
-	for _, v := range voters {
-		for _, address := range v.Addresses {
-			if owner, isTaken := owners[address]; isTaken && owner != v.NodeID {
-				return true
-			}
-			owners[address] = v.NodeID
+	for i, v := range voters {
+		isTwin := func(other storedlog.Voter) bool { return slices.Equal(other.Addresses, v.Addresses) }
+		if slices.ContainsFunc(voters[:i], isTwin) {
+			return true
 		}
 	}
 	return false

@@ -114,21 +114,30 @@ func TestEachVotersLogCounts(t *testing.T) {
 		v.Endpoints[0].Host = "localhost"
 		return v
 	}
+	alsoLocal := func(id int) raft.Voter {
+		v := voterWith(id)
+		second := atLocalhost(1).Endpoints[0]
+		second.Listener = "LOCAL"
+		v.Endpoints = append(v.Endpoints, second)
+		return v
+	}
 	for name, test := range map[string]struct {
-		behind         int // the node that lacks the last voter set
-		voters         []raft.Voter
+		behind         int    // the node that lacks the last voter set
+		host           string // of node 1 in its log
+		others         func(id int) raft.Voter
 		copiesSnapshot bool
 	}{
-		"a voter lacks the address":      {2, []raft.Voter{voterWith(1), voterWith(2), voterWith(3)}, true},
-		"a broker lacks it":              {4, []raft.Voter{voterWith(1), voterWith(2), voterWith(3)}, false},
-		"two voters share an address":    {2, []raft.Voter{voterAt("new1"), atLocalhost(2), atLocalhost(3)}, true},
-		"a voter has only fallen behind": {2, []raft.Voter{voterAt("new1"), voterWith(2), voterWith(3)}, false},
+		"a voter lacks the address":      {2, "c1", voterWith, true},
+		"a broker lacks it":              {4, "c1", voterWith, false},
+		"a voter has only fallen behind": {2, "new1", voterWith, false},
+		"two voters share an address":    {2, "new1", atLocalhost, true},
+		"they share a second listener":   {2, "new1", alsoLocal, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := crashdisk.New()
-			h := bootstrapped(t).voters(test.voters...)
+			h := bootstrapped(t).voters(voterAt(test.host), test.others(2), test.others(3))
 			dirs := map[int]string{test.behind: h.store(d, test.behind)}
-			h.voters(voterAt("new1"), test.voters[1], test.voters[2])
+			h.voters(voterAt("new1"), test.others(2), test.others(3))
 			for _, id := range []int{1, 2, 4, 5} {
 				if id != test.behind {
 					dirs[id] = h.store(d, id)
@@ -143,21 +152,51 @@ func TestEachVotersLogCounts(t *testing.T) {
 	}
 }
 
-// The operator corrects the address before the first start. The snapshot of the first run lacks the other voters.
+// correct plans a recovery in the directories that an earlier one has written.
+func correct(t *testing.T, d *crashdisk.Disk, o Options, dirs ...string) (*Plan, error) {
+	var copies []*storedlog.Copy
+	for _, dir := range dirs {
+		copies = append(copies, readCopy(t, d, dir))
+	}
+	s := Compare(copies, nil)
+	o.earlier = s.readSummary(d, o)
+	o.Stopped = []int32{2, 3}
+	return s.Plan(o)
+}
+
+// The operator corrects the address before the first start, and passes only the brokers again. The snapshot of the
+// first run lacks the old voters. The node has registered at c1.
 func TestAddressChangesBetweenTwoRuns(t *testing.T) {
-	for _, hosts := range [][2]string{{"c1", "new1"}, {"typo", "new1"}, {"new1", "new1.lan"}, {"typo", "c1"}} {
-		d := crashdisk.New()
-		h := bootstrapped(t).controller(1)
-		dirs := []string{h.store(d, 1), h.store(d, 2), h.store(d, 4), h.store(d, 5)}
-		o := optionsAt(t, hosts[1])
-		o.Heard = callsOf(4) // only at the second address
-		o.Heard.Fetchers[0].End = raft.EpochEnd{Epoch: h.epoch, EndOffset: h.next}
-		want := mustPlan(t, d, o, dirs...)
-		must(t, mustPlan(t, d, optionsAt(t, hosts[0]), dirs...).write(d))
-		o.earlier = Compare([]*storedlog.Copy{readCopy(t, d, o.Directory)}, nil).readSummary(d, o)
-		if got := mustPlan(t, d, o, dirs...); got.Recovered || !slices.Equal(got.Steps, want.Steps) {
-			t.Errorf("at %q, the second run has\n%s\ninstead of\n%s", hosts, stepLines(got), stepLines(want))
+	for _, stored := range []string{"c1", "k1"} {
+		for _, first := range []string{"c1", "k1", "new1", "new1.lan"} {
+			for _, second := range slices.DeleteFunc([]string{"c1", "k1", "new1"}, func(s string) bool { return s == first }) {
+				d := crashdisk.New()
+				h := bootstrapped(t).voters(voterAt(stored), voterWith(2), voterWith(3)).controller(1)
+				dirs := []string{h.store(d, 1), h.store(d, 4), h.store(d, 5), h.store(d, 2)}
+				o := optionsAt(t, second)
+				o.Heard = callsOf(4) // only at the second address
+				o.Heard.Fetchers[0].End = raft.EpochEnd{Epoch: h.epoch, EndOffset: h.next}
+				want := mustPlan(t, d, o, dirs...)
+				must(t, mustPlan(t, d, optionsAt(t, first), dirs...).write(d))
+				got, err := correct(t, d, o, dirs[:3]...)
+				must(t, err)
+				if got.Recovered || !slices.Equal(got.Steps, want.Steps) {
+					t.Errorf("from %s over %s to %s:\n%s\ninstead of\n%s", stored, first, second, stepLines(got), stepLines(want))
+				}
+			}
 		}
+	}
+}
+
+// The steps would replace the only log that has the topic.
+func TestCorrectionKeepsANewerCopy(t *testing.T) {
+	d := crashdisk.New()
+	h := bootstrapped(t)
+	dirs := []string{h.store(d, 1), h.store(d, 4), h.store(d, 5)}
+	must(t, mustPlan(t, d, optionsAt(t, "typo"), dirs...).write(d))
+	_, err := correct(t, d, optionsAt(t, "new1"), append(dirs, h.topic(8).store(d, 2))...)
+	if err == nil || !strings.Contains(err.Error(), "node 2 has 2 records") {
+		t.Errorf("got %v", err)
 	}
 }
 
@@ -169,7 +208,7 @@ func TestStaticQuorumStoresNoAddress(t *testing.T) {
 	forbidSteps(t, recoverTwice(t, h, o, "", 2, 4), "On broker|checkpoint")
 }
 
-func TestSummaryWithoutAddressKind(t *testing.T) {
+func TestSummaryWithoutOldAddresses(t *testing.T) {
 	const ofRelease21 = `{"voters":[{"nodeId":2,"directoryId":"","addresses":["c2:9093"]},` +
 		`{"nodeId":3,"directoryId":"","addresses":["c3:9093"]}],"behind":null,"withDisk":[2],"lost":null,"running":[]}`
 	for host, isNew := range map[string]bool{"c1": false, "new1": true} {

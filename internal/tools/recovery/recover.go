@@ -232,6 +232,9 @@ func (s *Survey) judgeControllers(o Options) (unchecked []int32, err error) {
 	} else {
 		unchecked, problems = s.refuseLive(o)
 		problems = append(problems, s.refuseCopies(o)...)
+		if !o.earlier.IsUnknown() { // the epoch of that recovery makes its snapshot the furthest copy
+			problems = append(problems, s.lostRecords()...)
+		}
 	}
 	if len(problems) > 0 {
 		return nil, problem.Join(problems)

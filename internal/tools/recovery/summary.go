@@ -25,15 +25,15 @@ type summary struct {
 	// Running has the brokers that have called, and need not stop. It is nil in the file of an older release.
 	Running []int32 `json:"running"`
 
-	AddressKind addressKind `json:"addressKind"` // "" in the file of an older release
+	Own *oldAddresses `json:"own"` // nil in the file of an older release
 }
 
 func (s *Survey) summarize(o Options) summary {
 	m := summary{
-		Behind:      s.brokersBehind(o),
-		Lost:        registered(o.declaredLost(), s.furthest().Image),
-		Running:     s.brokersLeftRunning(o),
-		AddressKind: s.addressKind(o),
+		Behind:  s.brokersBehind(o),
+		Lost:    registered(o.declaredLost(), s.furthest().Image),
+		Running: s.brokersLeftRunning(o),
+		Own:     new(s.oldAddresses(o)),
 	}
 	for _, p := range s.formerVoters(o) {
 		m.Voters = append(m.Voters, storedlog.Voter{NodeID: p.nodeID, Addresses: p.addresses})
