@@ -158,14 +158,15 @@ func (v *View) FailedLeaders() (findings []string) {
 	return findings
 }
 
-// MayNeverFence reports whether the leader may be Kafka 3.9, and no broker is known to run. A new leader of that
+// MayNeverFence reports whether the leader may be Kafka 3.9, and no broker seems to run. A new leader of that
 // release checks the sessions only once a broker has registered or sent a heartbeat.
 func (v *View) MayNeverFence() bool {
 	if v.metadataVersion().ExcludesZooKeeper() || v.leader().isKstorage() {
 		return false
 	}
 	runsAsBroker := func(n *Node) bool {
-		return v.Watch.IsUp(n.ID) && (!v.isController(n) || n.Responds.IsYes())
+		mayServe := n.Unfenced.IsYes() && !n.Responds.IsNo()
+		return v.Watch.IsUp(n.ID) && (mayServe || !v.isController(n))
 	}
 	return !slices.ContainsFunc(v.sortedNodes(), runsAsBroker)
 }

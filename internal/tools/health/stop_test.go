@@ -303,10 +303,11 @@ func TestOnlyKafka39MayNeverFence(t *testing.T) {
 		brokerOfVoter evidence.Fact
 		want          bool
 	}{
-		"no broker runs":         {level: "3.9", down: ids(4, 5), brokerOfVoter: evidence.No(), want: true},
-		"a newer level":          {level: "4.0", down: ids(4, 5), brokerOfVoter: evidence.No()},
-		"a broker is starting":   {level: "3.9", down: ids(4), brokerOfVoter: evidence.No()},
-		"a combined node serves": {level: "3.9", down: ids(4, 5), brokerOfVoter: evidence.Yes()},
+		"no broker runs":            {level: "3.9", down: ids(4, 5), brokerOfVoter: evidence.No(), want: true},
+		"a newer level":             {level: "4.0", down: ids(4, 5), brokerOfVoter: evidence.No()},
+		"a broker is starting":      {level: "3.9", down: ids(4), brokerOfVoter: evidence.No()},
+		"that node is out of reach": {level: "3.9", down: ids(4, 5)},
+		"a combined node serves":    {level: "3.9", down: ids(4, 5), brokerOfVoter: evidence.Yes()},
 	} {
 		v := cluster{voters: ids(1), brokers: ids(1, 4, 5), down: test.down, fenced: ids(5)}.view()
 		level, err := features.ParseVersion(test.level, false)
