@@ -14,6 +14,18 @@ import (
 
 const addController = "kstorage quorum add-controller --config FILE"
 
+// addVoter repeats the command, as its fix says, if the node has only just started and has not caught up.
+func (c *voterCluster) addVoter(id int) {
+	eventually(c.t, fmt.Sprint("the addition of node ", id), func() error {
+		r := c.paste(id, addController)
+		if strings.Contains(r.stderr, "since it is lagging behind") {
+			return fmt.Errorf("%v", r)
+		}
+		r.require(c.t, 0, "Added controller")
+		return nil
+	})
+}
+
 // pauseAfterStop makes commands as slow as an operator. A leader that has lost its majority resigns meanwhile.
 func pauseAfterStop(commands string) string {
 	return regexp.MustCompile(`systemctl stop \w+`).ReplaceAllString(commands, "$0 && sleep 10")
@@ -38,7 +50,7 @@ func TestReplaceLoneController(t *testing.T) {
 		c.add(shipped.Controller, "old5:9093", 1)
 		c.start(1)
 		c.servers[1].wait(c.t, started)
-		c.succeed(1, addController)
+		c.addVoter(1)
 		c.set("controller.quorum.bootstrap.servers="+both, c.ids()...)
 		c.restart(2)
 
@@ -123,7 +135,7 @@ func (c *voterCluster) rename(id int) {
 	c.restart(id)
 	if strings.HasPrefix(c.kafka.version, "3.9") && !isStored() {
 		c.succeed(id, fmt.Sprint("kstorage quorum remove-controller --config FILE --controller-id ", id))
-		c.succeed(id, addController)
+		c.addVoter(id)
 	}
 	eventually(c.t, "the new name", func() error {
 		if !isStored() {
