@@ -97,7 +97,7 @@ func TestAdviceForLoneController(t *testing.T) {
 	n := nodeOfShippedFile(t, secondCluster)
 	auto := []string{"format", "--auto", "--kafka-version", lab.kafka.version}
 	r := m.kstorage(t, n, append(auto, "--timeout", "3s")...)
-	advice := regexp.MustCompile(`its only controller, set (\S+)`).FindStringSubmatch(r.stderr)
+	advice := regexp.MustCompile(`if this node is the only one, set (\S+)`).FindStringSubmatch(r.stderr)
 	if r.exit != 1 || advice == nil {
 		t.Fatalf("want advice about the list: %s", r)
 	}
