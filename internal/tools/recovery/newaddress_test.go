@@ -2,12 +2,14 @@ package recovery
 
 import (
 	"cmp"
+	"errors"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
@@ -194,9 +196,13 @@ func TestCorrectionKeepsANewerCopy(t *testing.T) {
 	h := bootstrapped(t)
 	dirs := []string{h.store(d, 1), h.store(d, 4), h.store(d, 5)}
 	must(t, mustPlan(t, d, optionsAt(t, "typo"), dirs...).write(d))
-	_, err := correct(t, d, optionsAt(t, "new1"), append(dirs, h.topic(8).store(d, 2))...)
-	if err == nil || !strings.Contains(err.Error(), "node 2 has 2 records") {
-		t.Errorf("got %v", err)
+	dirs = append(dirs, h.topic(8).store(d, 2))
+	for _, host := range []string{"typo", "new1"} {
+		_, err := correct(t, d, optionsAt(t, host), dirs...)
+		p, isProblem := errors.AsType[*problem.Problem](err)
+		if !isProblem || !strings.Contains(p.What, "node 2 has 2 records") || !strings.Contains(p.Fix, "undo command") {
+			t.Errorf("at %s: %#v", host, p)
+		}
 	}
 }
 

@@ -227,19 +227,31 @@ func (s *Survey) judgeControllers(o Options) (unchecked []int32, err error) {
 		return nil, err
 	}
 	var problems []*problem.Problem
-	if s.isRecovered(o) {
-		problems = s.lostRecords()
-	} else {
+	if !s.isRecovered(o) {
 		unchecked, problems = s.refuseLive(o)
 		problems = append(problems, s.refuseCopies(o)...)
-		if !o.earlier.IsUnknown() { // the epoch of that recovery makes its snapshot the furthest copy
-			problems = append(problems, s.lostRecords()...)
-		}
 	}
+	problems = append(problems, s.refuseLostRecords(o)...)
 	if len(problems) > 0 {
 		return nil, problem.Join(problems)
 	}
 	return unchecked, requireClusterID(s.furthest(), o)
+}
+
+// refuseLostRecords refuses copies with records that an earlier recovery lacks. The epoch of that recovery makes its
+// snapshot the furthest copy, so this run would not use them.
+func (s *Survey) refuseLostRecords(o Options) []*problem.Problem {
+	canUndo := !o.earlier.IsUnknown()
+	if !canUndo && !s.isRecovered(o) {
+		return nil
+	}
+	problems := s.lostRecords()
+	if canUndo {
+		for _, p := range problems {
+			p.Fix = "if you need them, first run each undo command that recover has printed, and then repeat this command"
+		}
+	}
+	return problems
 }
 
 // isRecovered reports whether the node has the furthest copy, and is its only voter.
