@@ -46,7 +46,7 @@ func (s *Survey) addressKind(o Options) addressKind {
 
 // oldAddresses is what the voter sets from before the recovery say about the recovered node. The summary stores it.
 type oldAddresses struct {
-	Listed     []string `json:"listed"`     // in the furthest copy
+	Listed     []string `json:"listed"`     // in the furthest copy; sorted
 	Misleading bool     `json:"misleading"` // the log of another voter may not lead to these addresses
 }
 
@@ -58,7 +58,7 @@ func (s *Survey) oldAddresses(o Options) oldAddresses {
 	case earlier.Own != nil:
 		old = *earlier.Own
 	case isRepeated && len(registered) > 0: // an older release has replaced the voters, and has not stored them
-		old.Listed = registered
+		old.Listed = slices.Sorted(slices.Values(registered))
 	}
 	for _, p := range s.formerVoters(o) {
 		for _, c := range s.Copies {

@@ -43,9 +43,7 @@ func recoverTwice(t *testing.T, h *history, o Options, summary string, copied ..
 	first := mustPlan(t, d, o, dirs...)
 	must(t, first.write(d))
 	if summary != "" {
-		name := path.Join(first.logDir, keptName(first.header.LeaderEpoch), summaryName)
-		must(t, d.Remove(name))
-		put(t, d, name, []byte(summary))
+		replaceSummary(t, d, first, summary)
 	}
 	o.Heard = Hearing{}
 	o.earlier = Compare([]*storedlog.Copy{readCopy(t, d, o.Directory)}, nil).readSummary(d, o)
@@ -53,6 +51,12 @@ func recoverTwice(t *testing.T, h *history, o Options, summary string, copied ..
 		t.Errorf("a repeated run has\n%s\ninstead of\n%s", stepLines(again), stepLines(first))
 	}
 	return stepLines(first)
+}
+
+func replaceSummary(t *testing.T, d *crashdisk.Disk, written *Plan, summary string) {
+	name := path.Join(written.logDir, keptName(written.header.LeaderEpoch), summaryName)
+	must(t, d.Remove(name))
+	put(t, d, name, []byte(summary))
 }
 
 func forbidSteps(t *testing.T, steps, pattern string) {
@@ -214,14 +218,39 @@ func TestStaticQuorumStoresNoAddress(t *testing.T) {
 	forbidSteps(t, recoverTwice(t, h, o, "", 2, 4), "On broker|checkpoint")
 }
 
+// ofRelease21 is a summary without the old addresses of the recovered node.
+const ofRelease21 = `{"voters":[{"nodeId":2,"directoryId":"","addresses":["c2:9093"]},` +
+	`{"nodeId":3,"directoryId":"","addresses":["c3:9093"]}],"behind":null,"withDisk":[2],"lost":null,"running":[]}`
+
 func TestSummaryWithoutOldAddresses(t *testing.T) {
-	const ofRelease21 = `{"voters":[{"nodeId":2,"directoryId":"","addresses":["c2:9093"]},` +
-		`{"nodeId":3,"directoryId":"","addresses":["c3:9093"]}],"behind":null,"withDisk":[2],"lost":null,"running":[]}`
 	for host, isNew := range map[string]bool{"c1": false, "new1": true} {
 		steps := recoverTwice(t, bootstrapped(t).controller(1), optionsAt(t, host), ofRelease21, 2, 4, 5)
 		if strings.Contains(steps, "On brokers") != isNew || strings.Contains(steps, "checkpoint") != isNew {
 			t.Errorf("at %s:\n%s", host, steps)
 		}
+	}
+}
+
+// A registration has the addresses in the order of the listeners, which need not be that of their texts.
+func TestSummaryWithoutOldAddressesOfTwoListeners(t *testing.T) {
+	for _, secondPort := range []uint16{9092, 9094} {
+		own := voterAt("c1")
+		own.Endpoints = append(own.Endpoints, raft.Endpoint{Listener: "SECOND", Host: "c1", Port: secondPort})
+		registration := &record.RegisterController{ControllerID: 1, Endpoints: []record.Endpoint{
+			{Name: "CONTROLLER", Host: "c1", Port: 9093}, {Name: "SECOND", Host: "c1", Port: secondPort},
+		}}
+		h := bootstrapped(t).voters(own, voterWith(2), voterWith(3)).records(registration)
+		o := optionsAt(t, "c1")
+		o.Controller = own
+		d := crashdisk.New()
+		dirs := []string{h.store(d, 1), h.store(d, 2), h.store(d, 4), h.store(d, 5)}
+		first := mustPlan(t, d, o, dirs...)
+		must(t, first.write(d))
+		replaceSummary(t, d, first, ofRelease21)
+		again, err := correct(t, d, o, dirs...) // with the log of voter 2, which has both addresses
+		must(t, err)
+		requireSteps(t, stepLines(again), "Start node 2 on c2")
+		forbidSteps(t, stepLines(again), "checkpoint")
 	}
 }
 
