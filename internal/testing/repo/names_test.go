@@ -22,6 +22,7 @@ func TestReleasedNames(t *testing.T) {
 	if *record != "" {
 		names := slices.Sorted(maps.Keys(probeNames(t, filepath.Join(*record, "bin"))))
 		file := filepath.Join("testdata/released", filepath.Base(*record), "names.txt")
+		must(t, os.MkdirAll(filepath.Dir(file), 0o755))
 		must(t, os.WriteFile(file, []byte(strings.Join(names, "\n")+"\n"), 0o644))
 		return
 	}

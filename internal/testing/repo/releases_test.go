@@ -3,30 +3,72 @@
 package repo
 
 import (
+	"maps"
+	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 )
 
-const releasesPage = "testdata/released/README.md"
+const (
+	releasesDir  = "testdata/released"
+	releasesPage = releasesDir + "/README.md"
+)
 
 // releaseRow matches a release and its commit in the table of releasesPage.
 var releaseRow = regexp.MustCompile(`(?m)^\| (\S+) \| [0-9a-f]{7,} \|$`)
 
+// listedReleases returns the versions in that table, the oldest first.
+func listedReleases(t *testing.T) (versions []string) {
+	for _, row := range releaseRow.FindAllStringSubmatch(readFile(t, releasesPage), -1) {
+		versions = append(versions, row[1])
+	}
+	if versions == nil {
+		t.Fatalf("%s lists no release", releasesPage)
+	}
+	return versions
+}
+
 // No release is tagged, so only that table says from which commit a recording was made.
 func TestRecordingsNameTheirCommit(t *testing.T) {
 	inRoot(t)
-	listed := map[string]bool{} // by version
-	for _, row := range releaseRow.FindAllStringSubmatch(readFile(t, releasesPage), -1) {
-		listed[row[1]] = true
-	}
-	recordings, err := filepath.Glob("testdata/released/*/names.txt")
-	if err != nil || len(recordings) == 0 {
-		t.Fatalf("no recordings: %v", err)
-	}
-	for _, file := range recordings {
-		if version := filepath.Base(filepath.Dir(file)); !listed[version] {
-			t.Errorf("%s: add the commit of release %s to the table", releasesPage, version)
+	listed := listedReleases(t)
+	entries, err := os.ReadDir(releasesDir)
+	must(t, err)
+	for _, entry := range entries {
+		if entry.IsDir() && !slices.Contains(listed, entry.Name()) {
+			t.Errorf("%s: add the commit of release %s to the table", releasesPage, entry.Name())
 		}
 	}
+}
+
+// A recording that repeats the one before it guards nothing more.
+func TestRecordingsDiffer(t *testing.T) {
+	inRoot(t)
+	for _, pattern := range []string{"names.txt", "api/*.txt"} {
+		var before map[string]string
+		for _, version := range listedReleases(t) {
+			recording := filepath.Join(releasesDir, version, pattern)
+			texts := readRecording(t, recording)
+			if len(texts) == 0 {
+				continue
+			}
+			if maps.Equal(texts, before) {
+				t.Errorf("delete %s, which is the same as the recording before it", recording)
+			}
+			before = texts
+		}
+	}
+}
+
+// readRecording returns the texts of the files that match a pattern, by their base names.
+func readRecording(t *testing.T, pattern string) map[string]string {
+	files, err := filepath.Glob(pattern)
+	must(t, err)
+	texts := map[string]string{}
+	for _, file := range files {
+		texts[filepath.Base(file)] = readFile(t, file)
+	}
+	return texts
 }
