@@ -66,6 +66,7 @@ func (s *session) lower(ctx context.Context, o *changeOptions, cluster *client.C
 		return s.report(ctx, o, cluster, undecided(wanted, err))
 	}
 	s.WarnAll(health.NewerWarnings(before))
+	s.WarnAll(health.DowngradeWarnings(s.Connection(), before, wanted))
 	kind := client.SafeDowngrade
 	if o.unsafe.On {
 		kind = client.UnsafeDowngrade

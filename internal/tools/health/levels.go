@@ -26,7 +26,7 @@ func (v *View) oneWay(l features.Level) bool {
 		return false
 	}
 	if l.Name != features.MetadataVersionName {
-		return l.Name == features.KRaftVersionName
+		return l.Name == features.KRaftVersionName || v.closesLevelZero(l)
 	}
 	target := features.MetadataVersion(l.Level)
 	for _, step := range features.Versions() {
@@ -61,6 +61,10 @@ func Consequences(v *View, levels []features.Level) (warnings []string) {
 			continue
 		case v.StaysStatic(l) != "": // the upgrade has no effect, so there is nothing to undo
 			continue
+		case v.closesLevelZero(l):
+			if !v.oneWay(LevelOf(levels, features.MetadataVersionName)) { // one warning says that there is no way back
+				warnings = append(warnings, levelZeroWarning(l))
+			}
 		case l.Name == features.KRaftVersionName:
 			warnings = append(warnings, v.Step.Warning(l))
 		default:
