@@ -127,6 +127,9 @@ func (s *session) planText(plan *health.Plan, command string) string {
 	case len(plan.Blockers) == 0:
 		b.WriteString("\nThere is nothing to upgrade.\n")
 	}
+	for _, remark := range plan.Remarks {
+		fmt.Fprintf(&b, "\n%s\n", remark)
+	}
 	if plan.Optional != "" {
 		fmt.Fprintf(&b, "\nAll nodes also support %s, which commits the cluster id, so that new nodes need no format.\n"+
 			"Apache Kafka cannot join at that level, so --latest never chooses it. To see its changes, run:\n"+

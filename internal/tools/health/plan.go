@@ -82,6 +82,7 @@ type Plan struct {
 
 	Levels   []features.Level `json:"-"` // to request; nil: there is nothing to raise, or it is blocked
 	Warnings []string         `json:"-"`
+	Remarks  []string         `json:"-"` // with --latest, paragraphs about the features that stay below their defaults
 	Awaited  string           `json:"-"` // with --latest, why a wait may lead to a newer release, or ""
 
 	// FallsShort says that the cluster cannot reach the release of --at-least. Levels is then nil.
@@ -172,6 +173,7 @@ func (p Planner) Latest(targets []*Target) *Plan {
 	}
 	if len(plan.Blockers) == 0 {
 		plan.Levels = target.Levels
+		plan.Remarks = p.remarksOnDefaults(target)
 	}
 	for _, l := range p.newDefaults(target.Version) {
 		if !slices.Contains(target.Levels, l) {

@@ -147,11 +147,7 @@ func TestLatest(t *testing.T) {
 	} {
 		v := upgradable()
 		test.change(v)
-		targets := LatestTargets(v)
-		for _, target := range targets {
-			target.Accepted = true
-		}
-		p := Planner{View: v}.Latest(targets)
+		p := acceptedPlan(v)
 		if fmt.Sprint(p.Levels) != test.levels || !strings.Contains(text(p), test.says) {
 			t.Errorf("%s: %v, want %s and %q in\n%s", name, p.Levels, test.levels, test.says, text(p))
 		}

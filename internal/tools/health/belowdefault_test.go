@@ -1,0 +1,112 @@
+package health
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"kstorage/features"
+	"kstorage/internal/kraft/metadata"
+)
+
+// acceptedPlan returns the plan of upgrade --latest under a leader that accepts each target.
+func acceptedPlan(v *View) *Plan {
+	targets := LatestTargets(v)
+	for _, target := range targets {
+		target.Accepted = true
+	}
+	return Planner{View: v}.Latest(targets)
+}
+
+func TestNewClusterGetsNoRemark(t *testing.T) {
+	for _, formatted := range features.Releases() {
+		for _, running := range features.Releases() {
+			if running.Before(formatted) {
+				continue
+			}
+			v := upgradable()
+			at(v, formatted.String())
+			allRun(v, running.String())
+			v.Node(1).File = fileWith(1) // a warning then names eligible leader replicas, and needs no remark beside it
+			if p := acceptedPlan(v); p.Remarks != nil {
+				t.Errorf("formatted for %v, running %v: %q", formatted, running, p.Remarks)
+			}
+		}
+	}
+}
+
+func TestBlockedPlanGetsNoRemark(t *testing.T) {
+	v := upgradable()
+	at(v, "4.4", features.Level{Name: "group.version"})
+	addOtherCluster(v)
+	if p := acceptedPlan(v); p.Remarks != nil {
+		t.Errorf("the addresses are two clusters, but the plan says %q", p.Remarks)
+	}
+}
+
+// belowDefaults returns each combination of levels up to the defaults of a release.
+func belowDefaults(r *features.Release) [][]features.Level {
+	combinations := [][]features.Level{nil}
+	for _, f := range features.All() {
+		if f.Name() == features.KRaftVersionName {
+			continue
+		}
+		var longer [][]features.Level
+		for _, levels := range combinations {
+			for level := range f.DefaultLevel(r.DefaultVersion(false)) + 1 {
+				longer = append(longer, append(slices.Clone(levels), features.Level{Name: f.Name(), Level: level}))
+			}
+		}
+		combinations = longer
+	}
+	return combinations
+}
+
+// After the upgrade and the printed commands, each feature has its default, except for eligible leader replicas.
+func TestRemarksLeadToTheDefaults(t *testing.T) {
+	for _, present := range features.Releases() {
+		for _, ofBroker := range features.Releases() {
+			if ofBroker.Before(present) {
+				continue
+			}
+			for _, levels := range belowDefaults(present) {
+				v := upgradable()
+				at(v, present.String(), slices.Clone(levels)...)
+				runs(v.Node(5), ofBroker.String()) // it may block the release of the controllers
+				if fault := followRemarks(v, ofBroker); fault != "" {
+					t.Fatalf("at %v with %v, and a broker of %v: %s", present, levels, ofBroker, fault)
+				}
+			}
+		}
+	}
+}
+
+var printedLevel = regexp.MustCompile(`(?m)^  kfeatures .*upgrade --feature (\S+)=(\d+)$`)
+
+// followRemarks carries out a plan that should lead to a release. It returns what is wrong, or "".
+func followRemarks(v *View, release *features.Release) string {
+	p := acceptedPlan(v)
+	remarks := strings.Join(p.Remarks, "\n")
+	reached := slices.Concat(p.Levels, v.Levels) // LevelOf takes the first level of a feature
+	for _, match := range printedLevel.FindAllStringSubmatch(remarks, -1) {
+		number, _ := strconv.Atoi(match[2])
+		l := features.Level{Name: match[1], Level: int16(number)}
+		if l.Name == metadata.EligibleReplicasFeature || l.Name == features.KRaftVersionName {
+			return "a command for " + l.String()
+		}
+		if LevelOf(reached, l.Name).Includes(l) {
+			return "a needless command for " + l.String()
+		}
+		reached = slices.Insert(reached, 0, l)
+	}
+	for _, want := range features.Mapping(release.DefaultVersion(false)) {
+		isLeft := LevelOf(reached, want.Name) != want
+		hasPointer := strings.Contains(remarks, want.Name+" stays below")
+		if want.Name != features.KRaftVersionName && isLeft != hasPointer {
+			return "a wrong remark on " + want.String() + " in\n" + remarks
+		}
+	}
+	return ""
+}
