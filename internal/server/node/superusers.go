@@ -20,7 +20,10 @@ func fixSuperUser(principal security.Principal) string {
 
 // fixOwnSuperUser returns the advice for this node if the controllers do not authorize it.
 func (n *node) fixOwnSuperUser() string {
-	const fix = "Add its principal (from its certificate or SASL username) to super.users of all controllers"
+	fix := "Add its principal (from its certificate or SASL username) to super.users of all controllers"
+	if n.Config.IsController {
+		fix = "To admit its user (from its certificate or SASL username), " + security.FixRefusedController
+	}
 	name := n.Config.ControllerListener()
 	authenticates := func(l listen) bool { return l.Name == name && !l.Security.AllowsAnonymous() }
 	switch {

@@ -70,6 +70,17 @@ func TestWaitForAuthorization(t *testing.T) {
 	}
 }
 
+// A controller that adds only its own user leaves the quorum without a leader if another voter has only ACLs.
+func TestRefusedControllerIsToldOfAllControllers(t *testing.T) {
+	for _, isController := range []bool{true, false} {
+		n := &node{}
+		n.Config = &config.Config{IsController: isController, ControllerListenerNames: []string{"CONTROLLER"}}
+		if fix := n.fixOwnSuperUser(); strings.Contains(fix, "the users of all controllers") != isController {
+			t.Errorf("is a controller: %t, and gets the fix %q", isController, fix)
+		}
+	}
+}
+
 // TestWaitForCertificate: a node whose certificate is refused says by whom, and which one it is.
 func TestWaitForCertificate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

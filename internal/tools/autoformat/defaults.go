@@ -81,11 +81,11 @@ func askSetting(ctx context.Context, c *remote.Client, nodeID int32, key string)
 	}}}
 	r, err := c.Do(ctx, q)
 	if err != nil {
-		return evidence.Missing[int]("%s", explain("the leader", err).Where)
+		return evidence.Missing[int]("%s", failureAt("the leader", err))
 	}
 	for _, resource := range r.(*kmsg.DescribeConfigsResponse).Resources {
 		if err := remote.Refuse(kmsg.DescribeConfigs, resource.ErrorCode, nil); err != nil {
-			return evidence.Missing[int]("%s", explain("the leader", err).Where)
+			return evidence.Missing[int]("%s", failureAt("the leader", err))
 		}
 		for _, entry := range resource.Configs {
 			if entry.Name != key || entry.Value == nil {

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/security"
 	"kstorage/internal/tools/remote"
@@ -35,38 +37,54 @@ var permissions = map[kmsg.Key]string{
 // isDenied reports whether the node's user lacks a permission.
 func isDenied(err error) bool { return errors.Is(err, kerr.ClusterAuthorizationFailed) }
 
-// fixPermission returns the way out if the node's user may not send a request.
-func fixPermission(api kmsg.Key) string {
-	fix := "give this node's user the " + permissions[api] + " permission on the cluster, " +
-		"or add it to super.users of the controllers"
+// fixPermission returns the way out if the user of the node with this configuration may not send a request.
+func fixPermission(conf *config.Config, api kmsg.Key) string {
+	acl := "give this node's user the " + permissions[api] + " permission on the cluster"
+	var orPassID string
 	if api == kmsg.DescribeCluster {
-		fix += ", or " + fixPassID
+		orPassID = ", or " + fixPassID
 	}
-	return fix + "\n" + security.AnonymousCaveat
+	if !conf.IsController {
+		return acl + ", or add it to super.users of the controllers" + orPassID + "\n" + security.AnonymousCaveat
+	}
+	lines := []string{security.FixRefusedController}
+	if conf.IsBroker {
+		lines = append(lines, "do the same on the brokers, or they refuse this node's replication")
+	}
+	lines = append(lines,
+		"while a voter is down, avoid the restarts with an ACL: "+acl+orPassID,
+		"but then correct super.users soon, because voters with only ACLs elect no leader after a full stop",
+		security.AnonymousCaveat)
+	return strings.Join(lines, "\n")
 }
 
-// explain describes a failed request to a node. Where does not change from one attempt to the next, because each change
-// is reported.
-func explain(node string, err error) *problem.Problem {
-	f := remote.Classify(err)
-	p := &problem.Problem{Where: f.At(node), Fix: f.Fix.Node, Err: err}
-	refusal, _ := errors.AsType[*remote.Refusal](err)
+// explain describes a failed request to a node, with the way out for the node with this configuration.
+func explain(conf *config.Config, node string, err error) *problem.Problem {
+	p := &problem.Problem{Where: failureAt(node, err), Fix: remote.Classify(err).Fix.Node, Err: err}
+	refusal, isRefused := errors.AsType[*remote.Refusal](err)
 	switch {
 	case errors.Is(err, errNotController):
-		p.Where = fmt.Sprintf("%s %v", node, err)
 		p.Fix = "correct controller.quorum.bootstrap.servers or controller.quorum.voters"
-	case errors.Is(err, errNotLoaded):
-		p.Where = fmt.Sprintf("%s %v", node, err)
 	case errors.Is(err, errOldLevel):
-		p.Where = fmt.Sprintf("%s %v", node, err)
 		p.Fix = "below metadata.version 3.7-IV0, controllers never report the id: " + fixPassID
-	case errors.Is(err, os.ErrDeadlineExceeded): // the timeouts of the connection and of the request race
-		p.Where = remote.Classify(context.DeadlineExceeded).At(node)
-	case f.Cause == remote.Refused: // without the message, in which Kafka names the port of each connection
-		p.Where = fmt.Sprintf("%s refuses %s with %s", node, refusal.API.Name(), errorcode.Name(refusal.Code.Code))
-		if isDenied(err) {
-			p.Fix = fixPermission(refusal.API)
-		}
+	case isRefused && isDenied(err):
+		p.Fix = fixPermission(conf, refusal.API)
 	}
 	return p
+}
+
+// failureAt says how a request to a node has failed. The text does not change from one attempt to the next, because
+// each change is reported.
+func failureAt(node string, err error) string {
+	f := remote.Classify(err)
+	refusal, _ := errors.AsType[*remote.Refusal](err)
+	switch {
+	case errors.Is(err, errNotController), errors.Is(err, errNotLoaded), errors.Is(err, errOldLevel):
+		return fmt.Sprintf("%s %v", node, err)
+	case errors.Is(err, os.ErrDeadlineExceeded): // the timeouts of the connection and of the request race
+		return remote.Classify(context.DeadlineExceeded).At(node)
+	case f.Cause == remote.Refused: // without the message, in which Kafka names the port of each connection
+		return fmt.Sprintf("%s refuses %s with %s", node, refusal.API.Name(), errorcode.Name(refusal.Code.Code))
+	}
+	return f.At(node)
 }

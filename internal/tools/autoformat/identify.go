@@ -49,11 +49,11 @@ func (q Quorum) identify(ctx context.Context, timeout time.Duration) (identity, 
 			found[0].warnings = warnings
 			return found[0], checkOneCluster(found)
 		}
-		if err := hopeless(all); err != nil {
+		if err := q.hopeless(all); err != nil {
 			return identity{}, err
 		}
 		if !remote.Expired(ctx) || waits == nil { // the last round explains the wait better than a cancellation
-			waits = waitsForID(all)
+			waits = q.waitsForID(all)
 		}
 		if !remote.Expired(ctx) {
 			reporter.report(waits)
@@ -110,13 +110,13 @@ func checkOneCluster(found []identity) error {
 }
 
 // hopeless returns the first failure that no wait ends, or nil.
-func hopeless(all []identity) error {
+func (q Quorum) hopeless(all []identity) error {
 	for _, id := range all {
 		// A controller that starts may not have loaded its SCRAM users, or its ACLs.
 		mayBeLoading := errors.Is(id.err, kerr.SaslAuthenticationFailed) || errors.Is(id.err, kerr.UnknownServerError)
 		isFinal := remote.Classify(id.err).Final && !mayBeLoading
 		if isFinal || errors.Is(id.err, errOldLevel) || errors.Is(id.err, errNotController) {
-			p := explain(id.address, id.err)
+			p := explain(q.Config, id.address, id.err)
 			p.What = "cannot get the cluster id"
 			return p
 		}
@@ -129,10 +129,10 @@ const fixNoID = "check that the controllers run and have a leader, " +
 	"and this node's TLS and SASL settings for the controller listener"
 
 // waitsForID describes a round without an id, as Options.Waits needs it.
-func waitsForID(all []identity) *problem.Problem {
+func (q Quorum) waitsForID(all []identity) *problem.Problem {
 	var states, fixes []string
 	for _, id := range all {
-		p := explain(id.address, id.err)
+		p := explain(q.Config, id.address, id.err)
 		states = append(states, p.Where)
 		fixes = append(fixes, cmp.Or(p.Fix, fixNoID))
 	}

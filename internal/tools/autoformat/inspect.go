@@ -222,7 +222,7 @@ func (n *joiningNode) judgeJoin(view clusterView) *problem.Problem {
 
 // silentLeader returns the obstacle for a request to the leader that has failed.
 func (n *joiningNode) silentLeader(r report, err error) *problem.Problem {
-	p := explain(r.leader, err)
+	p := explain(n.Config, r.leader, err)
 	p.What = "a response of the leader"
 	hasOwnReason := isDenied(err) || remote.IsOtherCluster(err)
 	if local := remote.LocalhostLeader(r.leaderID, r.leader, r.address); local != nil && !hasOwnReason {

@@ -42,7 +42,7 @@ func (p Prober) FindEmptyVoter(
 	peer := probed.Waiting
 	switch {
 	case err != nil:
-		return evidence.Missing[rendezvous.Voter]("%s", explain(address, err).Where)
+		return evidence.Missing[rendezvous.Voter]("%s", failureAt(address, err))
 	case peer == nil:
 		return evidence.Missing[rendezvous.Voter]("a controller runs there")
 	case peer.Formatted:

@@ -68,7 +68,7 @@ func (n *joiningNode) judgeVoterList(view clusterView) *problem.Problem {
 		return &problem.Problem{
 			What:  "the leader's list of voters",
 			Where: view.quorum.Reason(),
-			Fix:   fixPermission(kmsg.DescribeQuorum),
+			Fix:   fixPermission(n.Config, kmsg.DescribeQuorum),
 		}
 	}
 	if !n.Format.StaticVoters {

@@ -54,6 +54,7 @@ type BrokerConfig struct {
 	LogDirs             func() [][16]byte
 	HeartbeatInterval   time.Duration // broker.heartbeat.interval.ms
 	RegistrationTimeout time.Duration // initial.broker.registration.timeout.ms
+	IsController        bool          // the node is combined
 	KeepsRunning        bool          // a replica fences the broker, and does not stop the node
 	Config              shell.Target  // names the node's configuration, for commands in advice
 }
@@ -84,7 +85,7 @@ type Broker struct {
 func NewBroker(cfg BrokerConfig, channel *Channel, log *slog.Logger) *Broker {
 	return &Broker{
 		BrokerConfig: cfg, views: channel.views, channel: channel, log: log, running: make(chan struct{}),
-		failures: failureLog{log: log, role: "Broker"},
+		failures: failureLog{log: log, role: "Broker", isController: cfg.IsController},
 	}
 }
 
@@ -268,7 +269,7 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 				What: fmt.Sprintf("broker %d could not register within %v: %v",
 					b.Registration.BrokerID, b.RegistrationTimeout, failure),
 				Where: "initial.broker.registration.timeout.ms",
-				Fix:   registrationFix(failure),
+				Fix:   registrationFix(failure, b.IsController),
 			}
 		case <-pause:
 		case <-nextView(v, pause):
@@ -277,7 +278,7 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 }
 
 // registrationFix returns what the operator can do about a failed registration.
-func registrationFix(failure error) string {
+func registrationFix(failure error, isController bool) string {
 	code, _ := errors.AsType[responseError](failure)
 	switch int16(code) {
 	case kerr.DuplicateBrokerRegistration.Code:
@@ -291,6 +292,9 @@ func registrationFix(failure error) string {
 		return fmt.Sprintf("the cluster uses features that this release does not support (%s describe lists them): "+
 			"run the release of the other nodes", shell.NameOf("kfeatures"))
 	case kerr.ClusterAuthorizationFailed.Code:
+		if isController {
+			return security.FixRefusedController + "; " + security.AnonymousCaveat
+		}
 		return "allow this node's principal CLUSTER_ACTION on the cluster, " +
 			"or add it to super.users of all controllers; " + security.AnonymousCaveat
 	}

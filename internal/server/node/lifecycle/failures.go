@@ -14,8 +14,9 @@ const (
 
 // failureLog logs a registration that keeps failing.
 type failureLog struct {
-	log  *slog.Logger
-	role string
+	log          *slog.Logger
+	role         string // in which the node registers
+	isController bool   // the node has that role, whichever it registers
 
 	since  time.Time // the first failure after the last success; zero if there is none
 	warned time.Time // the last warning after the last success; zero if there is none
@@ -40,5 +41,5 @@ func (f *failureLog) note(err error) {
 	}
 	f.warned = now
 	f.log.Warn(f.role+" registration keeps failing, so changes of feature levels may be refused or stay unfinished",
-		"error", err, "for", now.Sub(f.since).Round(time.Second), "fix", registrationFix(err))
+		"error", err, "for", now.Sub(f.since).Round(time.Second), "fix", registrationFix(err, f.isController))
 }

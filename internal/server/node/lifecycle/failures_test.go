@@ -31,8 +31,8 @@ func viewInMemory(t *testing.T) replica.View {
 func TestFailingRegistrationIsLogged(t *testing.T) {
 	for failsFor, want := range map[time.Duration]string{
 		3 * time.Second: `^$`,
-		90 * time.Second: `^(.*WARN msg="Controller registration keeps failing.*AUTHORIZATION_FAILED.*super.users.*\n){2}` +
-			`.*INFO msg="Controller registered"\n$`,
+		90 * time.Second: `^(.*WARN msg="Controller registration keeps failing.*AUTHORIZATION_FAILED.*` +
+			`fix="list the users of all controllers.*\n){2}.*INFO msg="Controller registered"\n$`,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()

@@ -47,7 +47,7 @@ func NewController(
 func (r *Controller) Run(ctx context.Context) {
 	defer r.channel.Close()
 	backoff := registrationBackoff
-	failures := failureLog{log: r.log, role: "Controller"}
+	failures := failureLog{log: r.log, role: "Controller", isController: true}
 	for {
 		v := r.views.Load()
 		var pause <-chan time.Time
