@@ -4,48 +4,37 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"kstorage/features"
 )
 
-// belowDefault returns the default level of each feature that upgrade --latest leaves below that level on its way to a
-// target. An operator may have lowered the feature, or an earlier upgrade may have raised only metadata.version.
-// Every node supports these levels, because it supports the metadata.version whose defaults they are.
-func (v *View) belowDefault(t *Target) (levels []features.Level) {
+// remarksOnDefaults returns paragraphs on the features that stay below their defaults after upgrade --latest has gone
+// to a target. An operator may have lowered them, or an earlier upgrade may have raised only metadata.version.
+// Every node supports the printed levels, because it supports the metadata.version whose defaults they are.
+func (v *View) remarksOnDefaults(t *Target) (remarks []string) {
 	version := cmp.Or(t.Version, v.metadataVersion())
 	planned := v.newDefaults(version) // the plan raises these, or has a warning that says why it does not
+	var commands, oneWay string
 	for _, f := range features.All() {
 		l := features.Level{Name: f.Name(), Level: f.DefaultLevel(version)}
-		if l.Name != features.KRaftVersionName && v.Raises(l) && !slices.Contains(planned, l) {
-			levels = append(levels, l)
+		if l.Name == features.KRaftVersionName || !v.Raises(l) || slices.Contains(planned, l) {
+			continue
 		}
-	}
-	return levels
-}
-
-// remarksOnDefaults returns paragraphs that say how to raise the features of belowDefault.
-func (v *View) remarksOnDefaults(t *Target) (remarks []string) {
-	var commands, oneWay []string
-	for _, l := range v.belowDefault(t) {
 		// This level gets no command, even if it is safe now. It takes min.insync.replicas from the file of the active
 		// controller, and another one may lead when the command runs.
 		if v.EnablesELR(l) {
-			remarks = append(remarks, fmt.Sprintf("%s stays below its default. It can weaken acks=all, so before you\n"+
-				`enable it, read "Keep min.insync.replicas" in docs/upgrade.md.`, l.Name))
+			remarks = append(remarks, l.Name+" stays below its default. It can weaken acks=all, so before you\n"+
+				`enable it, read "Keep min.insync.replicas" in docs/upgrade.md.`)
 			continue
 		}
-		commands = append(commands, "  "+v.Connection.Kfeatures("upgrade", "--feature", l.String()).String())
+		commands += fmt.Sprintf("\n  %v", v.Connection.Kfeatures("upgrade", "--feature", l.String()))
 		if v.closesLevelZero(l) {
-			oneWay = append(oneWay, levelZeroWarning(l)+".")
+			oneWay = "\n" + levelTwoWarning + "."
 		}
 	}
-	if commands == nil {
+	if commands == "" {
 		return remarks
 	}
-	intro := "--latest leaves some features below their defaults. Unless you have chosen those levels, run:"
-	if t.Levels != nil {
-		intro = "--latest leaves some features below their defaults. Unless you have chosen those levels, run afterwards:"
-	}
-	return slices.Insert(remarks, 0, strings.Join(slices.Concat([]string{intro}, commands, oneWay), "\n"))
+	const intro = "--latest leaves some features below their defaults. Unless you want the lower levels, raise them:"
+	return slices.Insert(remarks, 0, intro+commands+oneWay)
 }

@@ -63,7 +63,7 @@ func Consequences(v *View, levels []features.Level) (warnings []string) {
 			continue
 		case v.closesLevelZero(l):
 			if !v.oneWay(LevelOf(levels, features.MetadataVersionName)) { // one warning says that there is no way back
-				warnings = append(warnings, levelZeroWarning(l))
+				warnings = append(warnings, levelTwoWarning)
 			}
 		case l.Name == features.KRaftVersionName:
 			warnings = append(warnings, v.Step.Warning(l))

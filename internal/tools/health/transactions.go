@@ -13,15 +13,12 @@ import (
 const (
 	transactionFeature = "transaction.version"
 	levelZeroHarm      = "a transactional id that was last used at level 2 fails at level 0"
+	levelTwoWarning    = "transaction.version=2 can be undone only down to level 1: " + levelZeroHarm
 )
 
 // closesLevelZero reports whether l raises transaction.version from 0 to a level that cannot safely return to 0.
 func (v *View) closesLevelZero(l features.Level) bool {
 	return l.Name == transactionFeature && l.Level >= 2 && v.Level(l.Name).Level == 0
-}
-
-func levelZeroWarning(l features.Level) string {
-	return fmt.Sprintf("%v can be undone only down to level 1: %s", l, levelZeroHarm)
 }
 
 // DowngradeWarnings returns what an operator must know about a downgrade from the present to the wanted levels. A
