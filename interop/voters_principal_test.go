@@ -33,7 +33,7 @@ func TestControllerWithNewPrincipal(t *testing.T) {
 			c.replace(t, c.voters[0], withACLs)
 
 			listed := c.newNode(t, 5, test.roles)
-			c.format(t, listed).require(t, 1, `fix: +list the users of all controllers, .* restart them one at a time\n`)
+			c.format(t, listed).require(t, 1, `fix: +list the users of all controllers, .* one at a time\n`)
 			c.listControllers(t, listed)
 			for _, n := range c.voters {
 				c.restart(t, n)
@@ -135,7 +135,7 @@ func (c *principals) format(t *testing.T, n *node) result {
 
 // grantAsAdvised gives a node each permission that the fix names for a quorum with a voter that is down.
 func (c *principals) grantAsAdvised(t *testing.T, n *node) {
-	advice := regexp.MustCompile(`while a voter is down, .* give this node's user the (\w+) permission on the cluster`)
+	advice := regexp.MustCompile(`for that ACL, give this node's user the (\w+) permission on the cluster`)
 	eventually(t, "a node with ACLs", func() error {
 		r := c.format(t, n)
 		if r.exit == 0 {

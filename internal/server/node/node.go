@@ -277,7 +277,7 @@ func (n *node) open() (err error) {
 		n.broker = lifecycle.NewBroker(lifecycle.BrokerConfig{
 			Registration: n.brokerRequest(incarnation), Supported: s.Controller.Supported, LogDirs: n.storage.LogDirIDs,
 			HeartbeatInterval: s.HeartbeatInterval, RegistrationTimeout: s.RegistrationTimeout,
-			IsController: s.IsController, KeepsRunning: keepsRunningWithReplicas(n.FS, &s.Config), Config: s.Arguments,
+			KeepsRunning: keepsRunningWithReplicas(n.FS, &s.Config), Config: s.Arguments,
 		}, channel(), n.Log)
 	}
 	if n.statusServer != nil {

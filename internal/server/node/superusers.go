@@ -22,7 +22,8 @@ func fixSuperUser(principal security.Principal) string {
 func (n *node) fixOwnSuperUser() string {
 	fix := "Add its principal (from its certificate or SASL username) to super.users of all controllers"
 	if n.Config.IsController {
-		fix = "To admit its user (from its certificate or SASL username), " + security.FixRefusedController
+		fix = "To admit its user (from its certificate or SASL username), " +
+			security.FixRefusedController + "; " + security.ACLForNow
 	}
 	name := n.Config.ControllerListener()
 	authenticates := func(l listen) bool { return l.Name == name && !l.Security.AllowsAnonymous() }

@@ -75,8 +75,11 @@ func TestRefusedControllerIsToldOfAllControllers(t *testing.T) {
 	for _, isController := range []bool{true, false} {
 		n := &node{}
 		n.Config = &config.Config{IsController: isController, ControllerListenerNames: []string{"CONTROLLER"}}
-		if fix := n.fixOwnSuperUser(); strings.Contains(fix, "the users of all controllers") != isController {
-			t.Errorf("is a controller: %t, and gets the fix %q", isController, fix)
+		fix := n.fixOwnSuperUser()
+		for _, part := range []string{"the users of all controllers", "while a voter is down, an ACL"} {
+			if strings.Contains(fix, part) != isController {
+				t.Errorf("is a controller: %t, and gets the fix %q", isController, fix)
+			}
 		}
 	}
 }

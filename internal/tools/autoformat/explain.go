@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -40,22 +39,18 @@ func isDenied(err error) bool { return errors.Is(err, kerr.ClusterAuthorizationF
 // fixPermission returns the way out if the user of the node with this configuration may not send a request.
 func fixPermission(conf *config.Config, api kmsg.Key) string {
 	acl := "give this node's user the " + permissions[api] + " permission on the cluster"
-	var orPassID string
+	fix := acl + ", or add it to super.users of the controllers"
+	if conf.IsController {
+		fix = security.FixRefusedController
+		if conf.IsBroker {
+			fix += "\ndo the same on the brokers, or they refuse this node's replication"
+		}
+		fix += "\n" + security.ACLForNow + "\nfor that ACL, " + acl
+	}
 	if api == kmsg.DescribeCluster {
-		orPassID = ", or " + fixPassID
+		fix += ", or " + fixPassID
 	}
-	if !conf.IsController {
-		return acl + ", or add it to super.users of the controllers" + orPassID + "\n" + security.AnonymousCaveat
-	}
-	lines := []string{security.FixRefusedController}
-	if conf.IsBroker {
-		lines = append(lines, "do the same on the brokers, or they refuse this node's replication")
-	}
-	lines = append(lines,
-		"while a voter is down, avoid the restarts with an ACL: "+acl+orPassID,
-		"but then correct super.users soon, because voters with only ACLs elect no leader after a full stop",
-		security.AnonymousCaveat)
-	return strings.Join(lines, "\n")
+	return fix + "\n" + security.AnonymousCaveat
 }
 
 // explain describes a failed request to a node, with the way out for the node with this configuration.

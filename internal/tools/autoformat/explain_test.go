@@ -15,7 +15,7 @@ import (
 func TestAdviceForRefusedNode(t *testing.T) {
 	const (
 		superUsers = `.*\nlist the users of all controllers, [^\n]* super.users [^\n]* restart [^\n]*\n`
-		acl        = `while a voter is down, [^\n]* permission on the cluster[^\n]*\n[^\n]* after a full stop\n[^\n]*ANONYMOUS`
+		acl        = `[^\n]* voter is down, an ACL [^\n]* full stop\n[^\n]* permission [^\n]*\n[^\n]*ANONYMOUS`
 	)
 	for roles, want := range map[string]string{
 		"controller":        superUsers + acl,

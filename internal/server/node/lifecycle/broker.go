@@ -54,7 +54,6 @@ type BrokerConfig struct {
 	LogDirs             func() [][16]byte
 	HeartbeatInterval   time.Duration // broker.heartbeat.interval.ms
 	RegistrationTimeout time.Duration // initial.broker.registration.timeout.ms
-	IsController        bool          // the node is combined
 	KeepsRunning        bool          // a replica fences the broker, and does not stop the node
 	Config              shell.Target  // names the node's configuration, for commands in advice
 }
@@ -85,7 +84,7 @@ type Broker struct {
 func NewBroker(cfg BrokerConfig, channel *Channel, log *slog.Logger) *Broker {
 	return &Broker{
 		BrokerConfig: cfg, views: channel.views, channel: channel, log: log, running: make(chan struct{}),
-		failures: failureLog{log: log, role: "Broker", isController: cfg.IsController},
+		failures: failureLog{log: log, role: "Broker"},
 	}
 }
 
@@ -269,7 +268,7 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 				What: fmt.Sprintf("broker %d could not register within %v: %v",
 					b.Registration.BrokerID, b.RegistrationTimeout, failure),
 				Where: "initial.broker.registration.timeout.ms",
-				Fix:   registrationFix(failure, b.IsController),
+				Fix:   registrationFix(failure, false),
 			}
 		case <-pause:
 		case <-nextView(v, pause):
@@ -277,8 +276,8 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 	}
 }
 
-// registrationFix returns what the operator can do about a failed registration.
-func registrationFix(failure error, isController bool) string {
+// registrationFix returns what the operator can do about a failed registration as a broker or as a controller.
+func registrationFix(failure error, asController bool) string {
 	code, _ := errors.AsType[responseError](failure)
 	switch int16(code) {
 	case kerr.DuplicateBrokerRegistration.Code:
@@ -292,8 +291,8 @@ func registrationFix(failure error, isController bool) string {
 		return fmt.Sprintf("the cluster uses features that this release does not support (%s describe lists them): "+
 			"run the release of the other nodes", shell.NameOf("kfeatures"))
 	case kerr.ClusterAuthorizationFailed.Code:
-		if isController {
-			return security.FixRefusedController + "; " + security.AnonymousCaveat
+		if asController {
+			return security.FixRefusedController + "; " + security.ACLForNow + "; " + security.AnonymousCaveat
 		}
 		return "allow this node's principal CLUSTER_ACTION on the cluster, " +
 			"or add it to super.users of all controllers; " + security.AnonymousCaveat

@@ -243,23 +243,6 @@ func TestBrokerWaitsForNewLeader(t *testing.T) {
 	})
 }
 
-// An ACL is not enough for a combined node, because it is a controller too.
-func TestCombinedNodeIsNotAuthorized(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		v := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response {
-			return errorcode.Refuse(q, kerr.ClusterAuthorizationFailed.Code)
-		})
-		_, _, done := startBroker(t, v, func(b *Broker) {
-			b.IsController = true
-			b.RegistrationTimeout = time.Millisecond
-		})
-		e, ok := errors.AsType[*problem.Problem](soon(t, done, "the end"))
-		if !ok || !strings.HasPrefix(e.Fix, "list the users of all controllers") {
-			t.Errorf("%+v", e)
-		}
-	})
-}
-
 // TestBrokerIsRefused: why and what to do stands in the reason to stop.
 func TestBrokerIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -15,8 +15,8 @@ const (
 // failureLog logs a registration that keeps failing.
 type failureLog struct {
 	log          *slog.Logger
-	role         string // in which the node registers
-	isController bool   // the node has that role, whichever it registers
+	role         string
+	isController bool
 
 	since  time.Time // the first failure after the last success; zero if there is none
 	warned time.Time // the last warning after the last success; zero if there is none
