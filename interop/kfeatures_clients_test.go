@@ -4,7 +4,9 @@ package interop
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -74,6 +76,41 @@ func TestPlanOfNewCluster(t *testing.T) {
 			kfeatures(t, "--config", n.config, "plan").require(t, 0, `There is nothing to upgrade\.\n$`)
 		})
 	}
+}
+
+// TestReturnToOldRelease follows "Downgrade" in docs/upgrade.md, and then gives min.insync.replicas back to the file.
+func TestReturnToOldRelease(t *testing.T) {
+	t.Parallel()
+	sweep.Only(t)
+	old, newer := engineOf(t, kafkajars.Patch("4.0")), engineOf(t, kafkajars.Patch("4.2"))
+	n := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1"}, "min.insync.replicas=1",
+		"transaction.state.log.min.isr=1", "metadata.log.max.snapshot.interval.ms=1000")
+	old.format(t, n.write(t, staticVoters(n)))
+	servers := startAll(t, newer, n)
+	requireExit0(t, kfeatures(t, "--config", n.config, "upgrade", "--latest", "--at-least", "4.2", "--wait"))
+	checkLevels(t, toBroker(n), "eligible.leader.replicas.version=1 share.version=1")
+	c := &brokerCluster{admin: toBroker(n).args}
+	c.create(t, "orders", "--partitions 1 --replication-factor 1")
+	mustTransact(t, n, "old")
+
+	requireExit0(t, kfeatures(t, "--config", n.config, "downgrade", "--release-version", "4.0"))
+	highWatermark := waitQuorum(t, "the leader", []*node{n}, anyLeader).highWatermark
+	eventually(t, "a later snapshot", func() error {
+		files, _ := filepath.Glob(filepath.Join(n.metadataDir(), "*.checkpoint"))
+		if files == nil || filepath.Base(slices.Max(files)) < fmt.Sprintf("%020d", highWatermark+1) {
+			return fmt.Errorf("only %q", files)
+		}
+		return nil
+	})
+	stopServers(t, servers...)
+	startAll(t, old, n)
+	mustTransact(t, n, "old")
+
+	const shared, ofBroker = "--entity-type brokers --entity-default", "--entity-type brokers --entity-name 1 --all"
+	const overrides = "DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas"
+	c.shows(t, overrides, true, configTool, "--describe "+ofBroker)
+	c.tool(t, configTool, "--alter "+shared+" --delete-config min.insync.replicas")
+	c.shows(t, overrides, false, configTool, "--describe "+ofBroker)
 }
 
 // TestTransactionVersionZero follows the warning of downgrade. It fails once Kafka has cured the fault, and the warning
