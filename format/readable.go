@@ -131,7 +131,7 @@ func loadsClusterID(fsys disk.FS, logDir string) bool {
 func (p *planner) hasNeverRun() bool {
 	hasLostMetadata := len(p.Formatted) > 0 && p.formats(p.options.MetadataLogDir)
 	hasMarker := logdir.MarkerEvidence(p.disk, p.ensemble, true) != ""
-	if hasLostMetadata || hasMarker || hasPartitions(p.disk, p.ensemble) {
+	if hasLostMetadata || hasMarker || logdir.HasPartitions(p.disk, p.ensemble) {
 		return false
 	}
 	return !slices.ContainsFunc(p.dirs, func(d directory) bool {

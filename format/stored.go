@@ -88,7 +88,7 @@ type history struct {
 }
 
 func readHistory(fsys disk.FS, e metaprops.Ensemble, nodeID int32) history {
-	if logdir.MarkerEvidence(fsys, e, false) != "" || hasPartitions(fsys, e) {
+	if logdir.MarkerEvidence(fsys, e, false) != "" || logdir.HasPartitions(fsys, e) {
 		return history{hasRun: evidence.Yes()}
 	}
 	files, err := storedlog.List(fsys, disk.Join(e.MetadataDir, checkpoint.MetadataDir))
@@ -126,12 +126,4 @@ func registers(r record.Record, nodeID int32) bool {
 		return r.BrokerID == nodeID
 	}
 	return false
-}
-
-// hasPartitions ignores a directory that it cannot read, as a broker does.
-func hasPartitions(fsys disk.FS, e metaprops.Ensemble) bool {
-	return slices.ContainsFunc(e.Dirs, func(d metaprops.Dir) bool {
-		partitions, _ := logdir.Partitions(fsys, d.Path)
-		return len(partitions) > 0
-	})
 }

@@ -3,6 +3,7 @@ package logdir
 import (
 	"io/fs"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/kafkaid"
+	"kstorage/metaprops"
 )
 
 // partitionName is the name of a directory with data of a topic: topic-0, and topic-0.ID-delete, -future, -stray.
@@ -46,6 +48,15 @@ func PartitionsAmong(fsys disk.FS, dir string, entries []fs.DirEntry) []string {
 		}
 	}
 	return names
+}
+
+// HasPartitions reports whether any directory of a node has a partition. It ignores a directory that it cannot read, as
+// a broker does.
+func HasPartitions(fsys disk.FS, e metaprops.Ensemble) bool {
+	return slices.ContainsFunc(e.Dirs, func(d metaprops.Dir) bool {
+		partitions, _ := Partitions(fsys, d.Path)
+		return len(partitions) > 0
+	})
 }
 
 // ParsePartition splits a name such as orders-0. It reports false for a directory that Kafka has marked with a suffix.
