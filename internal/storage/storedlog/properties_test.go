@@ -158,6 +158,35 @@ func TestNoFileForTheDirectoryOfAnotherNode(t *testing.T) {
 	}
 }
 
+func TestChangedNodeIDComesBeforeTheFile(t *testing.T) {
+	const (
+		changeBack = "the metadata log has no broker 3: if you have changed node.id, change it back"
+		restore    = "if this node has run on this directory"
+	)
+	e := metaprops.Ensemble{Dirs: []metaprops.Dir{{Path: "/lost"}, {Path: "/other"}}}
+	for name, c := range map[string]struct {
+		nodeID int32
+		entry  string
+		image  *metadata.Image
+		first  string
+	}{
+		"a new id":                   {3, "/lost/t-0", twoBrokers(t), changeBack},
+		"partitions on another disk": {3, "/other/t-0", twoBrokers(t), changeBack},
+		"the old id":                 {1, "/lost/t-0", twoBrokers(t), restore},
+		"no partitions":              {3, "/lost/notes", twoBrokers(t), restore},
+		"no readable log":            {3, "/lost/t-0", nil, restore},
+	} {
+		d := crashdisk.New()
+		must(t, d.MkdirAll(c.entry, 0o755))
+		found := readTraces(d, e, "/lost", c.nodeID)
+		found.image = c.image
+		// The file is always offered, because the log of an unchanged node may end before its registration.
+		if fix := found.fix(); !strings.HasPrefix(fix, c.first) || printedFile(t, fix).NodeID != c.nodeID {
+			t.Errorf("%s: want %q first, and then the file, got:\n%s", name, c.first, fix)
+		}
+	}
+}
+
 func TestLostVote(t *testing.T) {
 	voters := []raft.Voter{
 		{Key: raft.ReplicaKey{NodeID: 1, DirectoryID: diskA}},

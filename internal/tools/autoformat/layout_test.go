@@ -244,16 +244,12 @@ func TestDoubtfulLogIsNotAdvised(t *testing.T) {
 func TestFailedRunKeepsItsWarnings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newUsedBroker(t, "broker")
-		b.set("node.id=7")
-		for _, dir := range []string{"d1", "d2", "m"} {
-			text, err := os.ReadFile(b.path(dir + "/meta.properties"))
-			must(t, err)
-			b.write(dir+"/meta.properties", strings.Replace(string(text), "node.id=1", "node.id=7", 1))
-		}
+		b.upgradeKafka()
+		b.dropD2()
 		r, err := Run(t.Context(), b.options())
 		if err == nil {
 			t.Fatal("the run passes")
 		}
-		matches(t, strings.Join(r.Warnings, "\n"), `.*d1 is a disk of broker 1`)
+		matches(t, strings.Join(r.Warnings, "\n"), `the metadata log has a record of an unknown type`)
 	})
 }

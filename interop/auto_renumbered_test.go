@@ -1,0 +1,70 @@
+//go:build interop
+
+package interop
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestRenumberedBroker changes the node.id of a Kafka broker that has the only replicas of a topic. It takes both usual
+// ways around Kafka's refusal, which are to edit meta.properties and to delete it, and follows each fix of --auto.
+func TestRenumberedBroker(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	controller := newNode(t, dir, 1, "controller", []string{"d1"})
+	quorum := bootstrapServers(controller)
+	broker := newNode(t, dir, 4, "broker", []string{"d1", "d2"}).write(t, quorum)
+	byKstorage.format(t, controller.write(t, quorum), "--standalone")
+	byKstorage.format(t, broker)
+	c := &brokerCluster{servers: map[int]*server{}, admin: toBroker(broker).args}
+	c.start(t, ofKafka, controller, broker)
+	c.create(t, "orders", "--partitions 2 --replication-factor 1") // one partition on each disk
+	produce(t, broker, "orders")
+	stopServers(t, c.servers[4])
+
+	auto := func() result { return byKstorage.run(t, broker, "format", "--auto") }
+	startWithAllRecords := func() {
+		t.Helper()
+		c.start(t, ofKafka, broker)
+		checkRecords(t, broker, "orders", 2)
+		stopServers(t, c.servers[4])
+	}
+	files := []string{filepath.Join(broker.dirs[0], "meta.properties"), filepath.Join(broker.dirs[1], "meta.properties")}
+
+	edited := append([]string{broker.config}, files...)
+	setNodeID(t, "5", edited...)
+	refusal := auto()
+	refusal.require(t, 1, "d1 is a disk of broker 4, .* so Kafka would give up its partitions")
+	refusal.require(t, 1, "d2 is a disk of broker 4")
+	refusal.require(t, 1, "set node.id=4 again wherever you have changed it")
+	setNodeID(t, "4", edited...)
+	if r := auto(); r.exit != 0 || r.stderr != "" {
+		t.Fatal(r)
+	}
+	startWithAllRecords()
+
+	setNodeID(t, "5", broker.config)
+	for _, file := range files {
+		if err := os.Remove(file); err != nil {
+			t.Fatal(err)
+		}
+	}
+	auto().require(t, 1, "fix: +the metadata log has no broker 5: if you have changed node.id, change it back")
+	setNodeID(t, "4", broker.config)
+	refusal = auto()
+	refusal.require(t, 1, "fix: +if this node has run .*\n.*write these lines to "+regexp.QuoteMeta(files[0]))
+	writeFile(t, files[0], strings.TrimSpace(printedProperties(refusal))+clusterID)
+	auto().require(t, 0, "Formatting data directory .*d2")
+	startWithAllRecords()
+}
+
+func setNodeID(t *testing.T, id string, files ...string) {
+	t.Helper()
+	for _, file := range files {
+		writeFile(t, file, regexp.MustCompile(`(?m)^node\.id=.*`).ReplaceAllString(readFile(t, file), "node.id="+id))
+	}
+}
