@@ -63,18 +63,26 @@ func TestPlanOfNewCluster(t *testing.T) {
 	t.Parallel()
 	sweep.Only(t)
 	for _, version := range kafkajars.Patches {
-		t.Run(version, func(t *testing.T) {
-			kafka, _ := releaseOf(t, version)
-			n := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1"})
-			n.write(t, staticVoters(n))
-			out, err := kafka.java("warn", storageTool, "format", "-c", n.config, "-t", clusterID).CombinedOutput()
-			if err != nil {
-				t.Fatalf("%v\n%s", err, out)
-			}
-			kafka.start(t, n).wait(t, started)
-			requireExit0(t, kstorage(t, n.dir(), nil, "status", "--config", n.config, "--wait"))
-			kfeatures(t, "--config", n.config, "plan").require(t, 0, `There is nothing to upgrade\.\n$`)
-		})
+		for _, unstable := range []bool{false, true} {
+			t.Run(fmt.Sprint(version, "/unstable=", unstable), func(t *testing.T) {
+				kafka, _ := releaseOf(t, version)
+				n := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1"},
+					fmt.Sprint("unstable.feature.versions.enable=", unstable))
+				n.write(t, staticVoters(n))
+				out, err := kafka.java("warn", storageTool, "format", "-c", n.config, "-t", clusterID).CombinedOutput()
+				if err != nil {
+					t.Fatalf("%v\n%s", err, out)
+				}
+				kafka.start(t, n).wait(t, started)
+				requireExit0(t, kstorage(t, n.dir(), nil, "status", "--config", n.config, "--wait"))
+				// The unstable level of Kafka 4.1 is that of 4.2, so it gets a remark, whose command Kafka must accept.
+				if unstable && version == kafkajars.Patch("4.1") {
+					pasteUpgrades(t, kfeatures(t, "--config", n.config, "plan").stdout)
+					checkLevels(t, toBroker(n), "streams.version=1")
+				}
+				kfeatures(t, "--config", n.config, "plan").require(t, 0, `There is nothing to upgrade\.\n$`)
+			})
+		}
 	}
 }
 

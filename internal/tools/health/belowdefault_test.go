@@ -37,6 +37,35 @@ func TestNewClusterGetsNoRemark(t *testing.T) {
 	}
 }
 
+// With unstable levels, a release runs at a metadata.version of a later one, whose defaults it may not support.
+func TestRemarkAtUnstableLevelIsSupported(t *testing.T) {
+	for _, release := range features.Releases() {
+		version := release.DefaultVersion(true)
+		var lowest []features.Level
+		for _, f := range features.All() {
+			lowest = append(lowest, features.Level{Name: f.Name()})
+		}
+		v := upgradable()
+		at(v, version.String(), lowest...)
+		remarks := strings.Join(v.remarksOnDefaults(&Target{}), "\n")
+		for _, l := range printedLevels(remarks) {
+			if !release.Supports(l, true) {
+				t.Errorf("Kafka %v at %v would refuse %v", release, version, l)
+			}
+		}
+	}
+}
+
+func TestRemarkOnlyAtTheLevelOfARelease(t *testing.T) {
+	for version, want := range map[string]bool{"4.3-IV0": true, "4.4-IV0": false, "4.4-IV2": true, "4.4-KIP1262": true} {
+		v := upgradable()
+		at(v, version, features.Level{Name: "share.version"})
+		if remarks := v.remarksOnDefaults(&Target{}); (remarks != nil) != want {
+			t.Errorf("at %s: want a remark: %t, got %q", version, want, remarks)
+		}
+	}
+}
+
 func TestBlockedPlanGetsNoRemark(t *testing.T) {
 	v := upgradable()
 	at(v, "4.4", features.Level{Name: "group.version"})
@@ -85,14 +114,20 @@ func TestRemarksLeadToTheDefaults(t *testing.T) {
 
 var printedLevel = regexp.MustCompile(`(?m)^  kfeatures .*upgrade --feature (\S+)=(\d+)$`)
 
+func printedLevels(remarks string) (levels []features.Level) {
+	for _, match := range printedLevel.FindAllStringSubmatch(remarks, -1) {
+		number, _ := strconv.Atoi(match[2])
+		levels = append(levels, features.Level{Name: match[1], Level: int16(number)})
+	}
+	return levels
+}
+
 // followRemarks carries out a plan that should lead to a release. It returns what is wrong, or "".
 func followRemarks(v *View, release *features.Release) string {
 	p := acceptedPlan(v)
 	remarks := strings.Join(p.Remarks, "\n")
 	reached := slices.Concat(p.Levels, v.Levels) // LevelOf takes the first level of a feature
-	for _, match := range printedLevel.FindAllStringSubmatch(remarks, -1) {
-		number, _ := strconv.Atoi(match[2])
-		l := features.Level{Name: match[1], Level: int16(number)}
+	for _, l := range printedLevels(remarks) {
 		if l.Name == metadata.EligibleReplicasFeature || l.Name == features.KRaftVersionName {
 			return "a command for " + l.String()
 		}
