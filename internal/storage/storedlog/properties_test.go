@@ -187,6 +187,14 @@ func TestChangedNodeIDComesBeforeTheFile(t *testing.T) {
 	}
 }
 
+func TestChangedNodeIDComesBeforeTheMarker(t *testing.T) {
+	marker := new(formattedDir("/lost", 1, diskA).Properties)
+	fix := traces{nodeID: 3, image: twoBrokers(t), hasTopics: true, marker: marker}.fix()
+	if !regexp.MustCompile(`^.* change it back .*\n.* is node 1's$`).MatchString(fix) {
+		t.Error(fix)
+	}
+}
+
 func TestLostVote(t *testing.T) {
 	voters := []raft.Voter{
 		{Key: raft.ReplicaKey{NodeID: 1, DirectoryID: diskA}},
