@@ -8,24 +8,31 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"kstorage/interop/sweep"
 )
 
-// TestRenumberedBroker changes the node.id of a Kafka broker that has the only replicas of a topic. It takes both usual
-// ways around Kafka's refusal, which are to edit meta.properties and to delete it, and follows each fix of --auto.
-func TestRenumberedBroker(t *testing.T) {
-	t.Parallel()
+// stoppedBrokerWithOrders returns a Kafka cluster whose stopped broker 4 has the only replicas of two records.
+func stoppedBrokerWithOrders(t *testing.T, settings ...string) (c *brokerCluster, controller, broker *node) {
 	dir := t.TempDir()
-	controller := newNode(t, dir, 1, "controller", []string{"d1"})
+	controller = newNode(t, dir, 1, "controller", []string{"d1"})
 	quorum := bootstrapServers(controller)
-	broker := newNode(t, dir, 4, "broker", []string{"d1", "d2"}).write(t, quorum)
+	broker = newNode(t, dir, 4, "broker", []string{"d1", "d2"}, settings...).write(t, quorum)
 	byKstorage.format(t, controller.write(t, quorum), "--standalone")
 	byKstorage.format(t, broker)
-	c := &brokerCluster{servers: map[int]*server{}, admin: toBroker(broker).args}
+	c = &brokerCluster{servers: map[int]*server{}, admin: toBroker(broker).args}
 	c.start(t, ofKafka, controller, broker)
 	c.create(t, "orders", "--partitions 2 --replication-factor 1") // one partition on each disk
 	produce(t, broker, "orders")
 	stopServers(t, c.servers[4])
+	return c, controller, broker
+}
 
+// TestRenumberedBroker changes the node.id of a Kafka broker. It takes both usual ways around Kafka's refusal,
+// which are to edit meta.properties and to delete it, and follows each fix of --auto.
+func TestRenumberedBroker(t *testing.T) {
+	t.Parallel()
+	c, _, broker := stoppedBrokerWithOrders(t)
 	auto := func() result { return byKstorage.run(t, broker, "format", "--auto") }
 	startWithAllRecords := func() {
 		t.Helper()
@@ -48,11 +55,7 @@ func TestRenumberedBroker(t *testing.T) {
 	startWithAllRecords()
 
 	setNodeID(t, "5", broker.config)
-	for _, file := range files {
-		if err := os.Remove(file); err != nil {
-			t.Fatal(err)
-		}
-	}
+	removeFiles(t, files...)
 	auto().require(t, 1, "fix: +the metadata log has no broker 5: if you have changed node.id, change it back")
 	setNodeID(t, "4", broker.config)
 	refusal = auto()
@@ -60,6 +63,51 @@ func TestRenumberedBroker(t *testing.T) {
 	writeFile(t, files[0], strings.TrimSpace(printedProperties(refusal))+clusterID)
 	auto().require(t, 0, "Formatting data directory .*d2")
 	startWithAllRecords()
+}
+
+// TestRepairOfStrayPartitions follows "Edited configurations" in docs/format-auto.md. Kafka does not trim the indexes
+// of a stray partition, and after a clean shutdown it would take their zeros for the time of the newest record.
+func TestRepairOfStrayPartitions(t *testing.T) {
+	t.Parallel()
+	sweep.Only(t)
+	c, controller, broker := stoppedBrokerWithOrders(t,
+		"log.initial.task.delay.ms=0", "log.retention.check.interval.ms=10")
+	edited := []string{broker.config}
+	for _, dir := range broker.dirs {
+		file := filepath.Join(dir, "meta.properties")
+		writeFile(t, file, regexp.MustCompile(`directory\.id=.*`).ReplaceAllString(readFile(t, file), ""))
+		edited = append(edited, file)
+	}
+	setNodeID(t, "5", edited...)
+	stopServers(t, startAll(t, ofKafka, broker)...)
+
+	strays, _ := filepath.Glob(filepath.Join(broker.dir(), "d?", "orders-*-stray"))
+	if len(strays) != 2 {
+		t.Fatalf("want two stray partitions, got %q", strays)
+	}
+	for _, stray := range strays {
+		indexes, _ := filepath.Glob(filepath.Join(stray, "*index"))
+		removeFiles(t, indexes...)
+		if err := os.Rename(stray, strings.TrimSuffix(stray, filepath.Ext(stray))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	requireExit0(t, runThrough(t, controllerAdmin(controller), "kstorage unregister 5"))
+	setNodeID(t, "4", edited...)
+	byKstorage.run(t, broker, "format", "--auto").require(t, 0, "restart the broker once more")
+	stopServers(t, startAll(t, ofKafka, broker)...)
+	requireExit0(t, byKstorage.run(t, broker, "format", "--auto"))
+	c.start(t, ofKafka, broker)
+	checkRecords(t, broker, "orders", 2)
+}
+
+func removeFiles(t *testing.T, files ...string) {
+	t.Helper()
+	for _, file := range files {
+		if err := os.Remove(file); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 func setNodeID(t *testing.T, id string, files ...string) {
