@@ -75,12 +75,11 @@ func TestPlanOfNewCluster(t *testing.T) {
 				}
 				kafka.start(t, n).wait(t, started)
 				requireExit0(t, kstorage(t, n.dir(), nil, "status", "--config", n.config, "--wait"))
-				// The unstable level of Kafka 4.1 is that of 4.2, so it gets a remark, whose command Kafka must accept.
-				if unstable && version == kafkajars.Patch("4.1") {
-					pasteUpgrades(t, kfeatures(t, "--config", n.config, "plan").stdout)
-					checkLevels(t, toBroker(n), "streams.version=1")
+				asked := []string{"--config", n.config}
+				if unstable && version == kafkajars.Patch("4.1") { // its controller listener does not report streams.version
+					asked = toBroker(n).args
 				}
-				kfeatures(t, "--config", n.config, "plan").require(t, 0, `There is nothing to upgrade\.\n$`)
+				kfeatures(t, append(asked, "plan")...).require(t, 0, `There is nothing to upgrade\.\n$`)
 			})
 		}
 	}
