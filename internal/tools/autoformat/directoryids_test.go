@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/uuid"
@@ -22,10 +24,13 @@ func (b *usedBroker) renumber(id int32) {
 	}
 }
 
-// diskRefusal is the pattern of the refusal of one disk, with its fix.
-func diskRefusal(dir string, owner int32) string {
-	return fmt.Sprintf(`\n[^\n]*/%s is a disk of broker %d, [^\n]*, so Kafka would give up its partitions[^\n]*\n`+
-		`[^\n]* an empty directory[^\n]*\n[^\n]* set node.id=%[2]d [^\n]*\ndo not change directory.id[^\n]*`, dir, owner)
+const repairHint = `if you are repairing -stray partitions, keep node.id[^\n]*`
+
+// diskRefusal is the pattern of the refusal of one disk, with its fix. partitions may go on with a repairHint.
+func diskRefusal(dir string, owner int32, partitions string) string {
+	return fmt.Sprintf(`\n[^\n]*/%s is a disk of broker %d, [^\n]*, so Kafka would give up its partitions[^\n]*`+
+		`has no replica of %s\n[^\n]* an empty directory[^\n]*\n[^\n]* set node.id=%[2]d [^\n]*\n`+
+		`do not change directory.id[^\n]*`, dir, owner, partitions)
 }
 
 func TestRenumberedBrokerIsRefused(t *testing.T) {
@@ -42,7 +47,7 @@ func TestRenumberedBrokerIsRefused(t *testing.T) {
 				b.renumber(7)
 				o := b.options()
 				change(&o)
-				b.expect(o, `error`+diskRefusal("d1", 1)+diskRefusal("d2", 1)+`$`)
+				b.expect(o, `error`+diskRefusal("d1", 1, "a-0")+diskRefusal("d2", 1, "b-0")+`$`)
 
 				b.renumber(1)
 				b.expect(b.options(), `nothing$`)
@@ -57,6 +62,7 @@ func TestDiskOfAnotherBroker(t *testing.T) {
 		marked = "d2/c-0.0123456789abcdef0123456789abcdef"
 		warns  = `nothing\n[^\n]*/d2 is a disk of broker 2, or a copy of it, but has node.id=1: [^\n]*$`
 	)
+	refuses := func(partition string) string { return `error` + diskRefusal("d2", 2, partition+`\n`+repairHint) + `$` }
 	for _, c := range []struct {
 		name   string
 		change func(*usedBroker)
@@ -67,8 +73,8 @@ func TestDiskOfAnotherBroker(t *testing.T) {
 		{"with a stray partition", func(b *usedBroker) { b.mkdir(marked + "-stray") }, warns},
 		{"beside a disk with a partition that is newer than the log", func(b *usedBroker) { b.mkdir("d1/new-0") }, warns},
 		{"with a partition of both brokers", func(b *usedBroker) { b.move("b-0", "d1", "d2") }, warns},
-		{"with a partition of its owner", func(b *usedBroker) { b.mkdir("d2/c-0") }, `error` + diskRefusal("d2", 2) + `$`},
-		{"with an unknown partition", func(b *usedBroker) { b.mkdir("d2/new-0") }, `error` + diskRefusal("d2", 2) + `$`},
+		{"with a partition of its owner", func(b *usedBroker) { b.mkdir("d2/c-0") }, refuses("c-0")},
+		{"with an unknown partition", func(b *usedBroker) { b.mkdir("d2/new-0") }, refuses("new-0")},
 		{"replaced by an empty directory", func(b *usedBroker) { b.remove("d2") }, `nothing$`},
 	} {
 		runOnFakeTime(t, c.name, func(t *testing.T) {
@@ -81,4 +87,29 @@ func TestDiskOfAnotherBroker(t *testing.T) {
 			b.expect(b.options(), c.want)
 		})
 	}
+}
+
+// Broker 1 has run as broker 7. Meanwhile the topic b was deleted, and the topic c was created.
+func TestRefusalNamesThePartitionsThatBlockTheRepairOfStrays(t *testing.T) {
+	b := newUsedBroker(t, "broker")
+	b.register(uuid.UUID{0x42, 1}, uuid.UUID{0x42, 2})
+	b.replay(&record.RegisterBroker{Version: 3, BrokerID: 7, LogDirs: b.ids})
+	deleted, _ := b.image.TopicByName("b")
+	b.replay(&record.RemoveTopic{TopicID: deleted.ID})
+	b.assign("c", b.ids[0], 7)
+	var created []string
+	for i := range shown + 1 {
+		created = append(created, fmt.Sprintf("c-%d", i))
+		b.mkdir("d1/" + created[i])
+	}
+	slices.Sort(created)
+	b.expect(b.options(), `error`+diskRefusal("d1", 7, strings.Join(created, ", ")+`\n`+repairHint)+
+		diskRefusal("d2", 7, `b-0\n`+repairHint)+`$`)
+
+	b.mkdir("aside")
+	b.move("b-0", "d2", "aside")
+	for _, name := range created {
+		b.move(name, "d1", "aside")
+	}
+	b.expect(b.options(), `nothing\n[^\n]*/d1 is a disk of broker 7[^\n]*Fix: `+repairHint)
 }
