@@ -54,7 +54,7 @@ func TestFormattedBrokerUnderANewerKafka(t *testing.T) {
 		harmless = `nothing\nthe metadata log has [^\n]*The guards do not need it[^\n]*$`
 		misses   = `nothing\nthe metadata log has [^\n]*can therefore miss[^\n]*dropped[^\n]*$`
 		lost     = `error.*because this broker has lost replicas`
-		upgrade  = `.*\nupgrade kstorage[^\n]*\nto wait longer[^\n]*$`
+		upgrade  = `.*\nif Kafka is newer than kstorage, upgrade kstorage[^\n]*\nto wait longer[^\n]*$`
 		changed  = `error.*may have lost replicas \(its disks have changed` + upgrade
 	)
 	restart := func(*usedBroker) {}
@@ -161,6 +161,25 @@ func TestFormattedBrokerUnderANewerKafka(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A log that mixes two histories can change a partition that it has never created. No upgrade helps then.
+func TestRecordThatDoesNotFitLeadsToCheck(t *testing.T) {
+	const bothWays = `if Kafka is newer than kstorage, upgrade kstorage; otherwise run kstorage check on that metadata log`
+	synctest.Test(t, func(t *testing.T) {
+		change := record.NewPartitionChange(2)
+		change.TopicID = uuid.UUID{0x77}
+		misfit := record.Entry{Value: snapshot.Encode(change)}
+		b := newUsedBroker(t, "broker")
+		b.appendToLog(misfit)
+		b.expect(b.options(), `nothing\nthe metadata log has a PartitionChangeRecord[^\n]*`+bothWays+`$`)
+
+		b.remove("d2")
+		b.expect(b.options(), `error.*\n`+bothWays)
+
+		b.startLeader().last = misfit
+		b.expect(b.online(), `error.*the log of the leader.*\n`+bothWays)
+	})
 }
 
 // A registration that was skipped is no sign of a new log.
