@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -15,6 +16,7 @@ import (
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/tools/health"
+	"kstorage/metaprops"
 )
 
 func dynamicVoters(ids ...raft.NodeID) (voters []raft.Voter) {
@@ -49,6 +51,44 @@ func TestSnapshotReplacesOnlyEarlierVoters(t *testing.T) {
 		if voters, _ := readVoters(b.path("m")).Get(); len(voters) != want {
 			t.Errorf("with three voters at offset %d: got %v, want %d", offset, voters, want)
 		}
+	}
+}
+
+func TestOnlyVoterOfADynamicQuorumIgnoresAStaticList(t *testing.T) {
+	const ignored = `node 1 is the only voter of a dynamic quorum, .* can elect a second leader`
+	dynamic := func(ids ...raft.NodeID) func(*usedBroker) {
+		return func(b *usedBroker) { b.saveVoters(ids) }
+	}
+	static := func(b *usedBroker) {
+		entry, err := record.ControlEntry(&record.LeaderChange{LeaderID: 1, Voters: []record.VoterKey{{VoterID: 1}}})
+		must(b.t, err)
+		b.appendToLog(entry)
+	}
+	for name, c := range map[string]struct {
+		log   func(*usedBroker)
+		list  string
+		warns bool
+	}{
+		"three listed voters":     {dynamic(1), staticVoters, true},
+		"only itself in the list": {dynamic(1), "controller.quorum.voters=1@n1:9093", false},
+		"three bootstrap servers": {dynamic(1), "", false},
+		"several dynamic voters":  {dynamic(1, 2, 3), staticVoters, false},
+		"an observer":             {dynamic(2), staticVoters, false},
+		"a static quorum":         {static, staticVoters, false},
+	} {
+		runOnFakeTime(t, name, func(t *testing.T) {
+			b := newUsedBroker(t, "broker,controller")
+			b.write("m/meta.properties", string(metaprops.Properties{
+				Version: metaprops.V1, ClusterID: testCluster, NodeID: 1, DirectoryID: metaprops.DirectoryID{0x42, 1},
+			}.Encode(time.Time{})))
+			c.log(b)
+			b.set(c.list)
+			want := `nothing$`
+			if c.warns {
+				want = `nothing\n` + ignored + `[^\n]*$`
+			}
+			b.expect(b.options(), want)
+		})
 	}
 }
 
