@@ -70,8 +70,8 @@ func TestRenumberedBroker(t *testing.T) {
 func TestRepairOfStrayPartitions(t *testing.T) {
 	t.Parallel()
 	sweep.Only(t)
-	c, controller, broker := stoppedBrokerWithOrders(t,
-		"log.initial.task.delay.ms=0", "log.retention.check.interval.ms=10")
+	c, controller, broker := stoppedBrokerWithOrders(t, promptRetention...)
+	auto := func() result { return byKstorage.run(t, broker, "format", "--auto") }
 	edited := []string{broker.config}
 	for _, dir := range broker.dirs {
 		file := filepath.Join(dir, "meta.properties")
@@ -79,26 +79,34 @@ func TestRepairOfStrayPartitions(t *testing.T) {
 		edited = append(edited, file)
 	}
 	setNodeID(t, "5", edited...)
-	stopServers(t, startAll(t, ofKafka, broker)...)
+	c.start(t, ofKafka, broker)
+	c.create(t, "late", "--partitions 2 --replication-factor 1")
+	produce(t, broker, "late")
+	stopServers(t, c.servers[4])
 
-	strays, _ := filepath.Glob(filepath.Join(broker.dir(), "d?", "orders-*-stray"))
+	requireExit0(t, runThrough(t, controllerAdmin(controller), "kstorage unregister --force 5"))
+	setNodeID(t, "4", edited...)
+	strays := glob(t, broker.dir(), "d?", "orders-*-stray")
 	if len(strays) != 2 {
 		t.Fatalf("want two stray partitions, got %q", strays)
 	}
-	for _, stray := range strays {
-		indexes, _ := filepath.Glob(filepath.Join(stray, "*index"))
-		removeFiles(t, indexes...)
-		if err := os.Rename(stray, strings.TrimSuffix(stray, filepath.Ext(stray))); err != nil {
-			t.Fatal(err)
-		}
+	shellIn(t, broker.dir(), `mkdir aside && for d in d?/*-stray; do cp -a "$d" "${d%.*}" && mv "$d" aside; done`)
+
+	refusal := auto()
+	refusal.require(t, 1, "fix: +if you are repairing -stray partitions, keep node.id")
+	listed := regexp.MustCompile(`(d\d)/meta.properties .* has no replica of (late-\d)\n`)
+	for _, match := range listed.FindAllStringSubmatch(refusal.stderr, -1) {
+		shellIn(t, broker.dir(), "mv "+match[1]+"/"+match[2]+" aside")
 	}
-	requireExit0(t, runThrough(t, controllerAdmin(controller), "kstorage unregister 5"))
-	setNodeID(t, "4", edited...)
-	byKstorage.run(t, broker, "format", "--auto").require(t, 0, "restart the broker once more")
+	repair := auto()
+	repair.require(t, 0, `has not closed these partitions.*orders-\d, .*orders-\d`)
+	repair.require(t, 0, "restart the broker once more")
 	stopServers(t, startAll(t, ofKafka, broker)...)
-	requireExit0(t, byKstorage.run(t, broker, "format", "--auto"))
+	if r := auto(); r.exit != 0 || r.stderr != "" {
+		t.Fatal(r)
+	}
 	c.start(t, ofKafka, broker)
-	checkRecords(t, broker, "orders", 2)
+	checkRecordsAfterRetention(t, c, c.servers[4], "orders", 2)
 }
 
 func removeFiles(t *testing.T, files ...string) {
