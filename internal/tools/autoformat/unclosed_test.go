@@ -171,6 +171,13 @@ func TestOtherPartitionsKeepTheirIndexes(t *testing.T) {
 	}
 }
 
+func TestFormerBrokerKeepsItsIndexes(t *testing.T) {
+	b := newClosedBroker(t, "broker,controller")
+	b.writePartition("d1/a-0", openIndex)
+	b.set("process.roles=controller", "listeners=C://n1:9093")
+	b.expectRepair(b.options(), `nothing\nprocess.roles lacks broker[^\n]*$`)
+}
+
 func TestRefusedRunDeletesNoIndex(t *testing.T) {
 	for want, accident := range map[string]func(*usedBroker){
 		`has lost replicas`:     func(b *usedBroker) { b.remove("d2/b-0") },
@@ -192,6 +199,7 @@ func TestRefusedRunDeletesNoIndex(t *testing.T) {
 func TestFailedRepairIsRefused(t *testing.T) {
 	const (
 		index = "d2/b-0" + newest + ".index"
+		stop  = `cannot repair [^\n]*/d2: [^\n]*locked[^\n]*\nstop the broker at once`
 		owner = `cannot remove [^\n]*` + index + `: permission denied[^\n]*\n[^\n]*run as root: chown -R \d+ [^\n]*/d2/'?\n`
 	)
 	for _, c := range []struct {
@@ -200,7 +208,7 @@ func TestFailedRepairIsRefused(t *testing.T) {
 		err          error
 		want         string
 	}{
-		{"a broker that waits for its controllers", "Lock", "d2/" + logdir.LockFile, disk.ErrLocked, `[^\n]*locked`},
+		{"a broker that waits for its controllers", "Lock", "d2/" + logdir.LockFile, disk.ErrLocked, stop},
 		{"a copy that belongs to root", "Access", "d2/b-0", syscall.EACCES, owner},
 		{"an immutable file", "Remove", index, syscall.EPERM, `cannot remove`},
 		{"a failing disk", "Remove", index, syscall.EIO, `cannot remove [^\n]*\ncheck the disk`},
