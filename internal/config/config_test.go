@@ -150,6 +150,9 @@ func TestErrors(t *testing.T) {
 		{"a limit against a default", base + "replica.socket.timeout.ms=499\n",
 			"replica.socket.timeout.ms: replica.socket.timeout.ms (499, server.properties line 6) is less than " +
 				"replica.fetch.wait.max.ms (500, the default)", "line 6", "raise", false},
+		{"no controller", base + "controller.quorum.bootstrap.servers=\ncontroller.quorum.voters=\n",
+			"controller.quorum.bootstrap.servers: neither it nor controller.quorum.voters names a controller", "line 6",
+			"as HOST:PORT\nif the quorum is static, copy controller.quorum.voters from a controller instead", false},
 		{"a provider of another make", base + "log.dirs=${vault:dir}\n" + vault,
 			`log.dirs: ${vault:dir}: config provider "com.example.Vault" is not supported`, "line 6", fileProviderClass, false},
 	}
