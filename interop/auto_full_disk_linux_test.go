@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -60,11 +61,15 @@ func moveFromFullDisk(t *testing.T, r *release, repair string) {
 		_, err := os.Stat(filepath.Join(broker.dirs[0], "first-0"))
 		return err
 	})
-	c.create(t, "orders", "--partitions 1 --replication-factor 1")
+	c.create(t, "orders", "--partitions 1 --replication-factor 1 --config segment.ms=3600000")
 	acknowledged := produceUntilFailure(t, c.servers[4], "orders")
 
 	stopServers(t, c.servers[4])
-	shell("test -f d1/.kafka_cleanshutdown; cp -a d2/orders-0 d1; mv d2/orders-0 original")
+	shell("test -f d1/.kafka_cleanshutdown")
+	shell("rm d2/orders-0/00000000000000000000.*")                  // the old segment, and no other file
+	shell("cp -a d2/orders-0 d1; truncate -s 1K d1/orders-0/*.log") // as if the copy was interrupted
+	shell("diff -r d2/orders-0 d1/orders-0 | grep '[.]log '; mv d1/orders-0 interrupted")
+	shell("cp -a d2/orders-0 d1; diff -r d2/orders-0 d1/orders-0; mv d2/orders-0 original")
 	shell(repair)
 	c.start(t, onSmallDisk, broker)
 	c.tool(t, electionTool, "--election-type preferred --all-topic-partitions")
@@ -93,7 +98,8 @@ func (m mountNamespace) enter(command ...string) []string {
 	return slices.Concat([]string{"--target", strconv.Itoa(int(m)), "--mount"}, command)
 }
 
-// produceUntilFailure writes until the broker gives up the disk, and returns the number of acknowledged records.
+// produceUntilFailure writes until the broker gives up the disk, and returns the number of acknowledged records. That
+// leaves out the first record, which is so old that it gets a segment of its own.
 func produceUntilFailure(t *testing.T, broker *server, topic string) (acknowledged int) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(broker.node.brokerAddress()), kgo.DisableIdempotentWrite(),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0))
@@ -101,6 +107,10 @@ func produceUntilFailure(t *testing.T, broker *server, topic string) (acknowledg
 		t.Fatal(err)
 	}
 	defer client.Close()
+	old := &kgo.Record{Topic: topic, Timestamp: time.Now().Add(-24 * time.Hour)}
+	if err := client.ProduceSync(t.Context(), old).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	done := make(chan struct{})
