@@ -159,15 +159,19 @@ func TestReformattedVoter(t *testing.T) {
 		r := byKafka.run(c.t, c.nodes[id], "format", "--cluster-id", clusterID, "--standalone", "--release-version", "3.9")
 		r.require(c.t, 0, "")
 		c.startPlainKafka(id)
-		c.servers[id].mayEnd.Store(true)
+		others := []int{id%3 + 1, (id+1)%3 + 1}
+		for _, voter := range append(others, id) {
+			c.servers[voter].mayEnd.Store(true)
+		}
 		select { // Kafka exits, mixes both logs, or leads its own, and the steps must repair each outcome
 		case <-c.servers[id].Done():
 		case <-time.After(30 * time.Second):
 		}
 
 		c.paste(id, "kstorage dump --state "+dir)
-		c.paste(id, "kstorage dump --state "+c.nodes[id%3+1].metadata).require(c.t, 0, "meanwhile")
+		c.paste(id, "kstorage dump --state "+c.nodes[others[0]].metadata).require(c.t, 0, "meanwhile")
 		killServers(c.servers[id])
+		c.start(others...)
 		c.succeed(id, fmt.Sprintf("cd %s && mv __cluster_metadata-0 meta.properties %s", dir, c.t.TempDir()))
 		c.start(id)
 		c.succeed(id, addController+" --replace --timeout 5m")
