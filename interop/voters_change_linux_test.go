@@ -4,6 +4,7 @@ package interop
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -149,33 +150,61 @@ func (c *voterCluster) rename(id int) {
 // leader has lost its disk.
 func TestReformattedVoter(t *testing.T) {
 	forOldestAndNewest(t, func(c *voterCluster) {
-		c.add(shipped.Controller, listOf("old", 1, 2, 3), 1, 2, 3)
-		c.add(shipped.Broker, listOf("old", 1, 2, 3), 4)
-		c.bootstrap(1, 2, 3)
-		id := c.leader()
-		dir := c.nodes[id].metadata
-		loseDisk(c.t, c.servers[id])
-		c.produce("meanwhile")
-		r := byKafka.run(c.t, c.nodes[id], "format", "--cluster-id", clusterID, "--standalone", "--release-version", "3.9")
-		r.require(c.t, 0, "")
+		id := c.reformatLeader()
 		c.startPlainKafka(id)
-		others := []int{id%3 + 1, (id+1)%3 + 1}
-		for _, voter := range append(others, id) {
-			c.servers[voter].mayEnd.Store(true)
-		}
+		c.servers[id].mayEnd.Store(true)
 		select { // Kafka exits, mixes both logs, or leads its own, and the steps must repair each outcome
 		case <-c.servers[id].Done():
 		case <-time.After(30 * time.Second):
 		}
-
-		c.paste(id, "kstorage dump --state "+dir)
-		c.paste(id, "kstorage dump --state "+c.nodes[others[0]].metadata).require(c.t, 0, "meanwhile")
-		killServers(c.servers[id])
-		c.start(others...)
-		c.succeed(id, fmt.Sprintf("cd %s && mv __cluster_metadata-0 meta.properties %s", dir, c.t.TempDir()))
-		c.start(id)
-		c.succeed(id, addController+" --replace --timeout 5m")
-		c.awaitHealthy(id, 3)
-		c.crashLeader(3)
+		c.repairReformatted(id)
 	})
+}
+
+// TestReformattedVoterLeads follows the same steps after the reformatted controller has made the other voters exit.
+func TestReformattedVoterLeads(t *testing.T) {
+	forOldestAndNewest(t, func(c *voterCluster) {
+		id := c.reformatLeader()
+		// Each start of a lone voter raises its epoch, so this state stands for a service that has restarted often.
+		writeFile(c.t, filepath.Join(c.nodes[id].metadataDir(), "quorum-state"),
+			`{"leaderId":-1,"leaderEpoch":50,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}`)
+		c.startPlainKafka(id)
+		for _, other := range c.ids() {
+			if other != id {
+				c.servers[other].wait(c.t, "The leader requested truncation to offset")
+				c.servers[other].endsByItself(c.t)
+			}
+		}
+		c.repairReformatted(id)
+	})
+}
+
+// reformatLeader starts a cluster, and formats its leader's new disk with --standalone. It returns that node.
+func (c *voterCluster) reformatLeader() int {
+	c.add(shipped.Controller, listOf("old", 1, 2, 3), 1, 2, 3)
+	c.add(shipped.Broker, listOf("old", 1, 2, 3), 4)
+	c.bootstrap(1, 2, 3)
+	id := c.leader()
+	loseDisk(c.t, c.servers[id])
+	c.produce("meanwhile")
+	r := byKafka.run(c.t, c.nodes[id], "format", "--cluster-id", clusterID, "--standalone", "--release-version", "3.9")
+	r.require(c.t, 0, "")
+	return id
+}
+
+func (c *voterCluster) repairReformatted(id int) {
+	dir := c.nodes[id].metadata
+	others := []int{id%3 + 1, (id+1)%3 + 1}
+	c.paste(id, "kstorage dump --state "+dir)
+	for _, other := range others {
+		c.paste(other, "kstorage dump --state "+c.nodes[other].metadata).require(c.t, 0, "meanwhile")
+	}
+	killServers(c.servers[id])
+	c.start(others...)
+	c.start(c.brokers()...)
+	c.succeed(id, fmt.Sprintf("cd %s && mv __cluster_metadata-0 meta.properties %s", dir, c.t.TempDir()))
+	c.start(id)
+	c.succeed(id, addController+" --replace --timeout 5m")
+	c.awaitHealthy(id, 3)
+	c.crashLeader(3)
 }
