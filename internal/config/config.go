@@ -69,6 +69,7 @@ type property struct {
 	concealed          bool          // part of resolved is from a file or sets a password, and must not be shown
 	secret             func() string // returns a secret value, and Value and resolved are ""; no log prints a function
 	missing            error         // why a config provider has no value that only a running node needs
+	listName           string        // the list that Key sets for the listener between brokers, if that uses SASL
 }
 
 func newLoader(in Input, env func(string) (string, bool)) *loader {

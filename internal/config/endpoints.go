@@ -159,7 +159,7 @@ func (l *loader) checkMechanism() {
 	}
 	enabled, mechanism := l.List(enabledKey), l.String(mechanismKey)
 	prefix := "listener.name." + strings.ToLower(l.BrokerListener) + "."
-	for _, p := range l.properties {
+	for i, p := range l.properties {
 		name, ok := strings.CutPrefix(p.Key, prefix)
 		if !ok {
 			continue
@@ -167,6 +167,9 @@ func (l *loader) checkMechanism() {
 		s, ok := findWithMechanism(name)
 		if !ok {
 			continue
+		}
+		if s.kind == listKind {
+			l.properties[i].listName = s.name
 		}
 		v, bad := s.parse(p.resolved)
 		if bad != nil {

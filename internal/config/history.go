@@ -1,8 +1,8 @@
 package config
 
 // How the settings of the older releases differ in type from those in settings.go. Settings that take any text are left
-// out. The tables follow the recordings in testdata/golden/types, and a test compares the two. A setting that a patch
-// has added counts for its whole release.
+// out, which up to 4.1 includes the lists without choices. The tables follow the recordings in testdata/golden/types
+// and lists, and tests compare them. A setting that a patch has added counts for its whole release.
 
 // addedSettings are the settings that the oldest release lacks, by the first release that has them.
 var addedSettings = [...]struct {
@@ -62,6 +62,7 @@ var addedSettings = [...]struct {
 	{"4.3", []string{
 		"controller.quorum.fetch.max.bytes",
 		"controller.quorum.fetch.snapshot.max.bytes",
+		"cordoned.log.dirs",
 		"follower.fetch.last.tiered.offset.enable",
 		"group.consumer.assignment.interval.ms",
 		"group.consumer.max.assignment.interval.ms",
@@ -87,9 +88,11 @@ var addedSettings = [...]struct {
 		"group.share.assignor.offload.enable",
 		"group.streams.acceptable.recovery.lag",
 		"group.streams.assignor.offload.enable",
+		"group.streams.assignors",
 		"group.streams.max.warmup.replicas",
 		"group.streams.min.task.offset.interval.ms",
 		"group.streams.num.warmup.replicas",
+		"group.streams.rack.aware.assignment.tags",
 		"group.streams.task.offset.interval.ms",
 		"group.streams.topology.description.plugin.class",
 		"log.remote.copy.lag.bytes",

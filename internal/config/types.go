@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -12,7 +13,7 @@ import (
 )
 
 // The types of the settings in each release. A type is a boolean, a kind of number, the name of a class, a version,
-// or a list of choices. Unlike the ranges, the types rarely change, so the tools can judge them for any known release.
+// a list, or a choice. Unlike the ranges, the types rarely change, so the tools can judge them for any known release.
 
 // CheckTypes reports the values that a server of the release refuses for their type. Parse only warns of them if its
 // Input is lenient. Errors are *problem.Problem, joined.
@@ -65,7 +66,7 @@ func (c *Config) whoRefuses(key string) string {
 // wrongType returns why the release refuses the value of p for its type, or nil. A value that a config provider has
 // not delivered passes.
 func (c *Config) wrongType(p property, server *features.Release) *refusal {
-	s, isDefined := settingIn(server, p.Key)
+	s, isDefined := settingIn(server, cmp.Or(p.listName, p.Key))
 	if !isDefined || p.missing != nil {
 		return nil
 	}
@@ -79,14 +80,21 @@ func (c *Config) wrongType(p property, server *features.Release) *refusal {
 		return checkVersion(v.text)
 	case s.kind == stringKind:
 		return s.checkChoice(s.choices(), v.text)
-	case s.kind == listKind:
-		for _, entry := range v.list {
-			if bad := s.checkChoice(s.choices(), entry); bad != nil {
-				return bad
-			}
-		}
+	case s.kind == listKind && !server.Before(s.strictSince()):
+		return s.check(&v)
 	}
 	return nil
+}
+
+// strictSince returns the first release that checks a list as the newest does. See testdata/golden/lists.
+func (s *setting) strictSince() *features.Release {
+	switch {
+	case s.choices() != "":
+		return features.OldestRelease()
+	case s.valid == "voters" || s.valid == "addresses":
+		return release("4.0") // Kafka 3.9 ignores text before an address
+	}
+	return release("4.2") // older releases accept an empty list or entry
 }
 
 // anyVersion stands for the choices of a setting that takes a version of Kafka.

@@ -16,8 +16,8 @@ import org.apache.kafka.server.common.MetadataVersion;
 import org.apache.kafka.storage.internals.log.LogConfig;
 
 /**
- * Prints one of Kafka's tables as JSON: features, records, settings or their types. Classes that have moved between
- * releases are found by reflection.
+ * Prints one of Kafka's tables as JSON: features, records, settings, their types, or the defaults of lists. Classes that
+ * have moved between releases are found by reflection.
  */
 public final class Tables {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -32,6 +32,7 @@ public final class Tables {
             case "records" -> records(out);
             case "settings" -> settings(out);
             case "types" -> KafkaConfig.configDef().configKeys().forEach((name, key) -> out.put(name, key.type.name()));
+            case "lists" -> lists(out);
             default -> throw new IllegalArgumentException(args[0]);
         }
         System.out.println(JSON.writeValueAsString(out));
@@ -128,6 +129,14 @@ public final class Tables {
             out.putPOJO("group", publicNames(settingsOf(find("coordinator.group.GroupConfig"))));
         } catch (ClassNotFoundException e) {
             // Groups have settings from 4.0 on.
+        }
+    }
+
+    private static void lists(ObjectNode out) {
+        for (ConfigDef.ConfigKey key : KafkaConfig.configDef().configKeys().values()) {
+            if (key.type == ConfigDef.Type.LIST) {
+                out.put(key.name, key.defaultValue instanceof List ? ConfigDef.convertToString(key.defaultValue, key.type) : "");
+            }
         }
     }
 

@@ -34,6 +34,7 @@ var parts = []part{
 	{"settings", recordSettings, false},
 	{"accepted", recordAcceptedSettings, true},
 	{"types", recordWrongTypes, true},
+	{"lists", recordLists, true},
 	{"storage", recordStorageTool, true},
 	{"features", recordFeatureTool, false},
 	{"controller", recordController, false},

@@ -81,7 +81,7 @@ func TestNamedPartIsNeverSkipped(t *testing.T) {
 		older      bool
 		only, want string // want is "" for a refusal
 	}{
-		{older: true, only: "", want: "accepted types storage list"},
+		{older: true, only: "", want: "accepted types lists storage list"},
 		{older: true, only: "storage", want: "storage"},
 		{older: true, only: "storage controller", want: ""},
 		{older: false, only: "storage controller", want: "storage controller"},
