@@ -56,7 +56,8 @@ type Config struct {
 	index      map[string]int   // the position of each key in properties
 	values     map[string]value // the parsed values of the settings that are set and valid
 
-	lostAddress *problem.Problem // see CheckControllerLists
+	lostAddress    *problem.Problem // see CheckControllerLists
+	brokerProtocol string           // the security protocol that the file asks for between brokers
 
 	variable func(name string) (string, bool) // the environment, for the options of Kafka's JVM and its credentials
 }

@@ -8,6 +8,8 @@ import (
 	"kstorage/internal/base/problem"
 )
 
+const brokerNameKey, brokerProtocolKey = "inter.broker.listener.name", "security.inter.broker.protocol"
+
 // endpoints reads the listeners and checks them against the roles.
 func (l *loader) endpoints() {
 	if !l.usable("listeners", "advertised.listeners", "controller.listener.names", "listener.security.protocol.map") {
@@ -124,28 +126,34 @@ func (l *loader) checkEarlyStart() {
 
 // interBroker finds the listener for traffic between brokers, and checks that its SASL mechanism is enabled.
 func (l *loader) interBroker() {
-	const nameKey, protocolKey = "inter.broker.listener.name", "security.inter.broker.protocol"
-	if !l.usable(nameKey, protocolKey) {
+	if !l.usable(brokerNameKey, brokerProtocolKey) {
 		return
 	}
-	protocol := l.String(protocolKey)
-	l.BrokerListener = protocol
-	if !l.Null(nameKey) {
-		l.BrokerListener = strings.ToUpper(l.String(nameKey))
-		if l.Has(protocolKey) {
-			l.fail(protocolKey, fmt.Sprintf("it cannot be set together with %s (%s)", nameKey, l.Source(nameKey)),
-				"remove "+protocolKey)
+	l.brokerProtocol = l.String(brokerProtocolKey)
+	l.BrokerListener = l.brokerProtocol
+	if !l.Null(brokerNameKey) {
+		l.BrokerListener = strings.ToUpper(l.String(brokerNameKey))
+		protocol, ok := l.Protocols[l.BrokerListener]
+		if l.Has(brokerProtocolKey) {
+			fix := "remove " + brokerProtocolKey
+			if l.IsBroker && !protects(protocol, l.brokerProtocol) {
+				fix = "remove " + brokerNameKey
+			}
+			l.fail(brokerProtocolKey,
+				fmt.Sprintf("it cannot be set together with %s (%s)", brokerNameKey, l.Source(brokerNameKey)), fix)
 			return
 		}
-		var ok bool
-		protocol, ok = l.Protocols[l.BrokerListener]
 		if !ok {
-			l.fail(nameKey, fmt.Sprintf("listener %q is not in listener.security.protocol.map", l.BrokerListener),
-				"write the name of a listener of this node")
+			fix := "write the name of a listener of this node"
+			if !l.IsBroker {
+				fix = "remove the line: this node is not a broker"
+			}
+			l.fail(brokerNameKey, fmt.Sprintf("listener %q is not in listener.security.protocol.map", l.BrokerListener), fix)
 			return
 		}
+		l.brokerProtocol = protocol
 	}
-	if strings.HasPrefix(protocol, "SASL") {
+	if strings.HasPrefix(l.brokerProtocol, "SASL") {
 		l.checkMechanism()
 	}
 }
@@ -204,9 +212,8 @@ func (l *loader) checkController() {
 				"remove it, or add it to "+key)
 		}
 	}
-	const brokerKey = "inter.broker.listener.name"
-	if !l.Null(brokerKey) && l.usable(brokerKey) && slices.Contains(l.ControllerListenerNames, l.BrokerListener) {
-		l.fail(brokerKey, fmt.Sprintf("%s is a controller listener", l.BrokerListener),
+	if !l.Null(brokerNameKey) && l.usable(brokerNameKey) && slices.Contains(l.ControllerListenerNames, l.BrokerListener) {
+		l.fail(brokerNameKey, fmt.Sprintf("%s is a controller listener", l.BrokerListener),
 			"remove the line: this node is not a broker")
 	}
 }
@@ -246,13 +253,38 @@ func (l *loader) checkBroker() {
 			l.fail(key, e.Name+" is not in listeners", "remove it, or add it to listeners")
 		}
 	}
-	const brokerKey = "inter.broker.listener.name"
-	if l.usable(brokerKey, "security.inter.broker.protocol") && find(l.AdvertisedListeners, l.BrokerListener) == nil {
-		var names []string
-		for _, e := range l.AdvertisedListeners {
+	if l.usable(brokerNameKey, brokerProtocolKey) && find(l.AdvertisedListeners, l.BrokerListener) == nil {
+		l.fail(l.firstSet(brokerNameKey, brokerProtocolKey),
+			l.BrokerListener+" is not advertised, so other brokers cannot use it", l.fixBrokerListener())
+	}
+}
+
+// fixBrokerListener never offers a listener with less protection than the file asks for between brokers.
+func (l *loader) fixBrokerListener() string {
+	var names []string
+	for _, e := range l.AdvertisedListeners {
+		if protects(l.Protocols[e.Name], l.brokerProtocol) {
 			names = append(names, e.Name)
 		}
-		l.fail(brokerKey, fmt.Sprintf("%s is not advertised, so other brokers cannot use it", l.BrokerListener),
-			"write one of "+strings.Join(names, ", "))
 	}
+	ifSASL := ""
+	if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(l.Protocols[name], "SASL") }) {
+		ifSASL = "; with SASL, sasl.mechanism.inter.broker.protocol must name one of its mechanisms"
+	}
+	switch bound := find(l.Listeners, l.BrokerListener); {
+	case names != nil && !l.Has(brokerProtocolKey):
+		return "write one of " + strings.Join(names, ", ") + ifSASL
+	case bound != nil && !l.ofController(*bound) && l.Protocols[bound.Name] == l.brokerProtocol:
+		return fmt.Sprintf("add %s://HOST:%d to advertised.listeners", bound.Name, bound.Port)
+	case names != nil:
+		return "replace the line with " + brokerNameKey + "=" + strings.Join(names, " or ") + ifSASL
+	}
+	return fmt.Sprintf("add a listener with the protocol %s, advertise it, and replace the line with %s=NAME\n"+
+		"use the same NAME on all brokers, and list all listeners in listener.security.protocol.map",
+		l.brokerProtocol, brokerNameKey)
+}
+
+// protects reports whether a security protocol has all the encryption and authentication of the wanted one.
+func protects(protocol, wanted string) bool {
+	return protocol == wanted || protocol == "SASL_SSL" || wanted == plaintext
 }
