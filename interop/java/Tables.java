@@ -16,8 +16,8 @@ import org.apache.kafka.server.common.MetadataVersion;
 import org.apache.kafka.storage.internals.log.LogConfig;
 
 /**
- * Prints one of Kafka's tables as JSON: features, records, settings, their types, or the defaults of lists. Classes that
- * have moved between releases are found by reflection.
+ * Prints one of Kafka's tables as JSON: features, records, settings, their types, or the defaults of lists. Classes
+ * that have moved between releases are found by reflection.
  */
 public final class Tables {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -135,7 +135,8 @@ public final class Tables {
     private static void lists(ObjectNode out) {
         for (ConfigDef.ConfigKey key : KafkaConfig.configDef().configKeys().values()) {
             if (key.type == ConfigDef.Type.LIST) {
-                out.put(key.name, key.defaultValue instanceof List ? ConfigDef.convertToString(key.defaultValue, key.type) : "");
+                boolean hasDefault = key.defaultValue instanceof List;
+                out.put(key.name, hasDefault ? ConfigDef.convertToString(key.defaultValue, key.type) : "");
             }
         }
     }

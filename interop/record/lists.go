@@ -74,18 +74,19 @@ func (k *kafka) listDefaults() (defaults map[string]string, err error) {
 
 // listNode is the valid file of a node.
 type listNode struct {
-	name   string
+	file   string
 	text   string
 	values map[string]string
 }
 
 func readListNode(name string) (listNode, error) {
-	text, err := os.ReadFile(filepath.Join(listsDir, name+".properties"))
+	file := filepath.Join(listsDir, name+".properties")
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return listNode{}, err
 	}
 	properties, err := javaprops.Parse(text)
-	node := listNode{name, string(text), map[string]string{}}
+	node := listNode{file, string(text), map[string]string{}}
 	for _, p := range properties {
 		node.values[p.Key] = p.Value
 	}
@@ -105,7 +106,7 @@ func (k *kafka) acceptedList(node listNode, key, fallback string) (string, error
 			return list, err
 		}
 	}
-	return "", fmt.Errorf("Kafka refuses each of %q for %s: set it in %s/%s.properties", candidates, key, listsDir, node.name)
+	return "", fmt.Errorf("the tool refuses each of %q for %s: set it in %s", candidates, key, node.file)
 }
 
 // linesWithMistakes sets key to the valid list, and to each of its mistakes. A setting of TLS or SASL is also set for
