@@ -56,8 +56,7 @@ type Config struct {
 	index      map[string]int   // the position of each key in properties
 	values     map[string]value // the parsed values of the settings that are set and valid
 
-	lostAddress    *problem.Problem // see CheckControllerLists
-	brokerProtocol string           // the security protocol that the file asks for between brokers
+	lostAddress *problem.Problem // see CheckControllerLists
 
 	variable func(name string) (string, bool) // the environment, for the options of Kafka's JVM and its credentials
 }
@@ -148,10 +147,11 @@ func (l *loader) finish() (*Config, error) {
 // loader builds a Config and collects its problems and warnings.
 type loader struct {
 	*Config
-	problems []finding[error]
-	warnings []finding[string]
-	failed   map[string]bool // the keys without a usable value, which later checks skip
-	lenient  bool            // see Input
+	problems       []finding[error]
+	warnings       []finding[string]
+	failed         map[string]bool // the keys without a usable value, which later checks skip
+	lenient        bool            // see Input
+	brokerProtocol string          // the security protocol that the file asks for between brokers
 }
 
 // finding is a problem or a warning about a line of the file, or about no line if that is 0.

@@ -136,15 +136,15 @@ func (l *loader) interBroker() {
 		protocol, ok := l.Protocols[l.BrokerListener]
 		if l.Has(brokerProtocolKey) {
 			fix := "remove " + brokerProtocolKey
-			if l.IsBroker && !protects(protocol, l.brokerProtocol) {
-				fix = "remove " + brokerNameKey
+			if both := covering(protocol, l.brokerProtocol); l.IsBroker && both != protocol {
+				fix = "set " + brokerNameKey + " to an advertised listener with the protocol " + both + ", and " + fix
 			}
 			l.fail(brokerProtocolKey,
 				fmt.Sprintf("it cannot be set together with %s (%s)", brokerNameKey, l.Source(brokerNameKey)), fix)
 			return
 		}
 		if !ok {
-			fix := "write the name of a listener of this node"
+			fix := l.fixBrokerListener(covering(l.BrokerListener, plaintext)) // a name such as SSL asks for that protocol
 			if !l.IsBroker {
 				fix = "remove the line: this node is not a broker"
 			}
@@ -255,36 +255,36 @@ func (l *loader) checkBroker() {
 	}
 	if l.usable(brokerNameKey, brokerProtocolKey) && find(l.AdvertisedListeners, l.BrokerListener) == nil {
 		l.fail(l.firstSet(brokerNameKey, brokerProtocolKey),
-			l.BrokerListener+" is not advertised, so other brokers cannot use it", l.fixBrokerListener())
+			l.BrokerListener+" is not advertised, so other brokers cannot use it", l.fixBrokerListener(l.brokerProtocol))
 	}
 }
 
-// fixBrokerListener never offers a listener with less protection than the file asks for between brokers.
-func (l *loader) fixBrokerListener() string {
+// fixBrokerListener offers listeners for the traffic between brokers, but none with less protection than wanted.
+func (l *loader) fixBrokerListener(wanted string) string {
 	var names []string
 	for _, e := range l.AdvertisedListeners {
-		if protects(l.Protocols[e.Name], l.brokerProtocol) {
+		if protocol := l.Protocols[e.Name]; covering(protocol, wanted) == protocol {
 			names = append(names, e.Name)
 		}
 	}
-	ifSASL := ""
+	oneOf := "one of " + strings.Join(names, ", ")
 	if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(l.Protocols[name], "SASL") }) {
-		ifSASL = "; with SASL, sasl.mechanism.inter.broker.protocol must name one of its mechanisms"
+		oneOf += "\nwith SASL, sasl.mechanism.inter.broker.protocol must name one of its mechanisms"
 	}
 	switch bound := find(l.Listeners, l.BrokerListener); {
 	case names != nil && !l.Has(brokerProtocolKey):
-		return "write one of " + strings.Join(names, ", ") + ifSASL
-	case bound != nil && !l.ofController(*bound) && l.Protocols[bound.Name] == l.brokerProtocol:
+		return "write " + oneOf
+	case bound != nil && !l.ofController(*bound) && l.Protocols[bound.Name] == wanted:
 		return fmt.Sprintf("add %s://HOST:%d to advertised.listeners", bound.Name, bound.Port)
 	case names != nil:
-		return "replace the line with " + brokerNameKey + "=" + strings.Join(names, " or ") + ifSASL
+		return "replace the line with " + brokerNameKey + "=NAME, where NAME is " + oneOf
 	}
-	return fmt.Sprintf("add a listener with the protocol %s, advertise it, and replace the line with %s=NAME\n"+
-		"use the same NAME on all brokers, and list all listeners in listener.security.protocol.map",
-		l.brokerProtocol, brokerNameKey)
+	return "add and advertise a listener with " + wanted + ", and replace the line with " + brokerNameKey + "=NAME\n" +
+		"use the same NAME on all brokers, and list all listeners, also the controllers', in listener.security.protocol.map"
 }
 
-// protects reports whether a security protocol has all the encryption and authentication of the wanted one.
-func protects(protocol, wanted string) bool {
-	return protocol == wanted || protocol == "SASL_SSL" || wanted == plaintext
+// covering returns the weakest security protocol with the protection of both a and b. Other names count as PLAINTEXT.
+func covering(a, b string) string {
+	id := func(protocol string) int { return max(slices.Index(SecurityProtocols, protocol), 0) }
+	return SecurityProtocols[id(a)|id(b)] // in an id, one bit stands for TLS, and the other for SASL
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -53,7 +54,7 @@ func (f brokerFile) String() string {
 // follow returns the file after each way that fix offers. key is the setting that the error blames.
 func (f brokerFile) follow(t *testing.T, key, fix string) (fixed []brokerFile) {
 	f = maps.Clone(f)
-	fix, _, setsMechanism := strings.Cut(fix, "; with SASL, sasl.mechanism.inter.broker.protocol must name")
+	fix, _, setsMechanism := strings.Cut(fix, "\nwith SASL, sasl.mechanism.inter.broker.protocol must name")
 	if setsMechanism {
 		f["sasl.mechanism.inter.broker.protocol"] = "PLAIN"
 	}
@@ -63,9 +64,9 @@ func (f brokerFile) follow(t *testing.T, key, fix string) (fixed []brokerFile) {
 		return []brokerFile{f}
 	}
 	var names []string
-	if m := match(`^(?:write one of |replace the line with inter.broker.listener.name=)(.*)$`); m != nil {
+	if m := match(`^(?:write|replace the line with inter.broker.listener.name=NAME, .*) one of (.*)$`); m != nil {
 		names = regexp.MustCompile(`[A-Z_]+`).FindAllString(m[1], -1)
-	} else if m := match(`^add a listener with the protocol (\w+), advertise it, and replace the line with `); m != nil {
+	} else if m := match(`^add and advertise a listener with (\w+), and replace the line with `); m != nil {
 		f.add("advertised.listeners", f.bind("NEW", m[1]))
 		names = []string{"NEW"}
 	} else {
@@ -94,6 +95,7 @@ var unadvertised = map[string]func(f brokerFile, protocol string){
 		f["inter.broker.listener.name"] = "INTERNAL"
 		f.add("listener.security.protocol.map", "INTERNAL:"+protocol)
 	},
+	"by a name that the map lacks": func(f brokerFile, protocol string) { f["inter.broker.listener.name"] = protocol },
 	"by name, only bound": func(f brokerFile, protocol string) {
 		f["inter.broker.listener.name"] = "INTERNAL"
 		f.bind("INTERNAL", protocol)
@@ -152,20 +154,39 @@ func subsets(items []string) (all [][]string) {
 }
 
 // Kafka's shipped file names its PLAINTEXT listener, so that line remains when an operator adds a protocol.
-func TestFixOfBothSettingsKeepsTheProtocolsProtection(t *testing.T) {
+func TestFixOfBothSettingsKeepsTheProtectionOfEach(t *testing.T) {
+	const protocolKey, nameKey = "security.inter.broker.protocol", "inter.broker.listener.name"
+	steps := regexp.MustCompile(`^(?:set ` + nameKey + ` to an advertised listener with the protocol (\w+), and )?` +
+		`remove ` + protocolKey + `$`)
 	for _, asked := range SecurityProtocols {
 		for _, named := range SecurityProtocols {
-			f := newBrokerFile(named)
-			f.add("advertised.listeners", f.bind(asked, asked))
-			f["security.inter.broker.protocol"], f["inter.broker.listener.name"] = asked, "MY_"+named
+			f := newBrokerFile(SecurityProtocols...)
+			f[protocolKey], f[nameKey] = asked, "MY_"+named
 			f["sasl.mechanism.inter.broker.protocol"] = "PLAIN"
 			_, err := parse("F", []byte(f.String()), noEnv)
 			fix := problems(t, err)[0].Fix
-			delete(f, strings.TrimPrefix(fix, "remove "))
-			c := mustParse(t, f.String())
-			if got := c.Protocols[c.BrokerListener]; !slices.Contains(sufficient[asked], got) {
-				t.Errorf("%q leads from %s to %s", fix, asked, got)
+			m := steps.FindStringSubmatch(fix)
+			if m == nil {
+				t.Fatalf("cannot follow %q", fix)
 			}
+			f[nameKey] = "MY_" + cmp.Or(m[1], named)
+			delete(f, protocolKey)
+			c := mustParse(t, f.String())
+			got := c.Protocols[c.BrokerListener]
+			if !slices.Contains(sufficient[asked], got) || !slices.Contains(sufficient[named], got) {
+				t.Errorf("%q leads from %s and %s to %s", fix, asked, named, got)
+			}
+		}
+	}
+}
+
+func TestFixOfTheMapKeepsTheProtocolInAName(t *testing.T) {
+	for _, protocol := range SecurityProtocols {
+		f := newBrokerFile("PLAINTEXT")
+		f.add("listeners", protocol+"://broker:9094")
+		_, err := parse("F", []byte(f.String()), noEnv)
+		if fix := problems(t, err)[0].Fix; !strings.HasPrefix(fix, "add "+protocol+":"+protocol+" ") {
+			t.Errorf("the listener %s gets the fix %q", protocol, fix)
 		}
 	}
 }

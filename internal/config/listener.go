@@ -159,8 +159,9 @@ func (l *loader) parseListeners(key string) []Listener {
 			continue
 		}
 		if _, ok := l.Protocols[listener.Name]; !ok && l.Protocols != nil { // ParseVoter reads no protocols
+			entry := listener.Name + ":" + covering(listener.Name, plaintext) // so a listener named SSL gets TLS
 			l.fail(key, fmt.Sprintf("listener %q has no security protocol", listener.Name),
-				fmt.Sprintf("add %s:%s (or another protocol) to listener.security.protocol.map", listener.Name, plaintext))
+				"add "+entry+" (or another protocol) to listener.security.protocol.map")
 		}
 		if find(listeners, listener.Name) != nil {
 			l.fail(key, "listener "+listener.Name+" is listed twice", "give each listener its own name")
