@@ -98,6 +98,14 @@ var refusals = []refusalCase{
 		change: func(o *Options) {
 			o.IgnoreFormatted, o.Standalone, o.InitialControllers = true, false, ptr("1@c1:9093:"+idA+",2@c2:9093:"+idB)
 		}},
+	{name: "directory id of the voter is that of its former metadata directory", rule: DirectoryIDTaken,
+		files: map[string]string{
+			"/d2/meta.properties": v1 + "directory.id=" + idA + "\n", "/d2/__cluster_metadata-0/quorum-state": "{}",
+		},
+		change: func(o *Options) {
+			o.IgnoreFormatted, o.Standalone, o.InitialControllers = true, false, ptr("1@c1:9093:"+idA+",2@c2:9093:"+idB)
+		},
+		hint: "set metadata.log.dir to /d2: the metadata log is in /d2/__cluster_metadata-0"},
 	{name: "no cluster id for an old server", rule: ServerNeedsClusterID,
 		change: func(o *Options) { o.ClusterID, o.Server = nil, release("4.0.0") }},
 	{name: "no log directory", rule: NoDirectory, change: func(o *Options) { o.LogDirs = nil }},
