@@ -257,7 +257,7 @@ func (l *loader) describe(key string) string {
 
 // shown returns the number to show for a setting, see conceal.
 func (l *loader) shown(key string) string {
-	if p, _ := l.given(key); p.concealed {
+	if l.isConcealed(key) {
 		return "hidden"
 	}
 	return strconv.FormatInt(l.number(key), 10)

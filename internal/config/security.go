@@ -82,8 +82,7 @@ func (c *Config) Conceal(err error) error {
 
 // IsConcealed reports whether a config provider has read a part of a listener's setting from a file: see Conceal.
 func (c *Config) IsConcealed(listener, key string) bool {
-	p, _ := c.given(c.securityKey(listener, key))
-	return p.concealed
+	return c.isConcealed(c.securityKey(listener, key))
 }
 
 // hide replaces a value in a text, and quoted parts of the value.

@@ -70,7 +70,15 @@ func keyOfVariable(name string) string {
 }
 
 func variableOfKey(key string) string {
-	return variablePrefix + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
+	return variablePrefix + strings.ToUpper(strings.NewReplacer(".", "_", "_", "__", "-", "___").Replace(key))
+}
+
+// spelled returns key, or its variable if the operator must set that instead.
+func (l *loader) spelled(key string) string {
+	if p, _ := l.given(key); l.File == environmentName || strings.HasPrefix(p.from, variablePrefix) {
+		return variableOfKey(key)
+	}
+	return key
 }
 
 // bitnamiVariables describes the variables that only Bitnami's image takes for settings, or returns nil.

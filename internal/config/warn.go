@@ -60,8 +60,9 @@ func (l *loader) warnOfTypo(key string) {
 // fixTypo returns the fix for a setting that is missing because the file misspells it, or "".
 func (l *loader) fixTypo(names ...string) string {
 	for _, p := range l.properties {
-		if slices.Contains(names, intendedSetting(p.Key)) {
-			return fmt.Sprintf("correct %s (%s)", p.Key, l.place(p.Line))
+		_, isKnown := settingOf(p.Key)
+		if i := slices.IndexFunc(names, func(name string) bool { return problem.IsTypo(p.Key, name) }); i >= 0 && !isKnown {
+			return fmt.Sprintf("correct %s (%s) to %s", p.Key, l.Source(p.Key), l.spelled(names[i]))
 		}
 	}
 	return ""
