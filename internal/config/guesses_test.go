@@ -95,7 +95,10 @@ func TestTextsOfFixes(t *testing.T) {
 		"an unused entry is a sign":     {only("OWN").With(theMap + "=OLD:SSL"), "add OWN:PROTOCOL,CONTROLLER:PROTOCOL to "},
 		"TLS is advertised, and the default is only bound": {
 			only("SSL").Without("inter.broker.listener.name").With("listeners=SSL://:9092,PLAINTEXT://:9094"),
-			"write the listener that all brokers use, one of SSL"},
+			"write one of SSL\nor, if the other brokers use PLAINTEXT, add PLAINTEXT://HOST:9094 to advertised.listeners"},
+		"TLS is advertised, and Kafka's line still names PLAINTEXT": {
+			only("SSL").With("listeners=SSL://:9092,PLAINTEXT://:9094", "inter.broker.listener.name=PLAINTEXT"),
+			"write one of SSL\nor, if the other brokers use PLAINTEXT, add "},
 		"a broker's listener on a controller": {shipped.Controller.With("listeners=CONTROLLER://:9093,OWN://:9092"),
 			"remove it, or give it a name from controller.listener.names"},
 		"a part of Kafka's map is a sign": {shipped.Controller.With(theMap + "=SSL:SSL"), "add CONTROLLER:PROTOCOL to "},
