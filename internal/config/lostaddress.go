@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -21,13 +22,15 @@ func (c *Config) CheckControllerLists() error {
 
 // findLostAddresses checks the lists of a configuration without problems.
 func (l *loader) findLostAddresses() {
-	const votersKey, serversKey = "controller.quorum.voters", "controller.quorum.bootstrap.servers"
 	for _, key := range []string{serversKey, votersKey} {
 		p, _ := l.given(key)
 		for _, entry := range splitList(javatext.Trim(p.resolved)) {
 			if hasSeveralAddresses(entry) {
-				l.loseAddress(key, fmt.Sprintf("only the last address of %q counts", entry),
-					"separate the addresses with commas")
+				fix := "separate the addresses with commas"
+				if !l.lacksComma(key, entry) || hasComment(key, entry) { // #HOST#:9093 loses text too
+					fix = cmp.Or(l.fixStray(key), "write each address as HOST:PORT")
+				}
+				l.loseAddress(key, fmt.Sprintf("only the last address of %q counts", entry), fix)
 			}
 		}
 	}
