@@ -44,10 +44,25 @@ func (l *loader) warn() {
 	if key, text := l.addressMistake(l.Addresses()); key != "" {
 		l.warning(key, text)
 	}
+	l.warnOfMissingHost(votersKey, "Kafka 4.2.1 and newer")
+	l.warnOfMissingHost(serversKey, "Kafka")
 	const heartbeat, session = "broker.heartbeat.interval.ms", "broker.session.timeout.ms"
 	if l.usable(heartbeat, session) && l.number(heartbeat)*2 > l.number(session) {
 		l.warning(l.firstSet(heartbeat, session), fmt.Sprintf(
 			"%s is more than half of %s: one late heartbeat fences the broker", l.describe(heartbeat), l.describe(session)))
+	}
+}
+
+// warnOfMissingHost warns of a controller's address such as :9093. Kafka's tool accepts it, but the named servers exit
+// when they connect to it. Each release gets the warning, so that it comes before an upgrade.
+func (l *loader) warnOfMissingHost(key, servers string) {
+	p, _ := l.given(key)
+	for _, entry := range splitList(p.resolved) {
+		if address, ok := parseAddress(entry[strings.Index(entry, "@")+1:]); ok && address.Host == "" {
+			l.warning(key, fmt.Sprintf("%q has no host, so %s can exit; "+
+				"write the host of each controller, or localhost if all nodes run on one host", entry, servers))
+			return
+		}
 	}
 }
 
