@@ -107,7 +107,8 @@ func askContact(ctx context.Context, c *Cluster, n Node) (health.Contact, []Node
 	client := c.connections.of(n)
 	probed, err := client.Probe(ctx, rendezvous.Status{}, nil)
 	if err != nil {
-		return health.Contact{Presence: health.Silent, Reason: remote.Classify(err).Reason}, nil
+		f := remote.Classify(err)
+		return health.Contact{Presence: health.Silent, Reason: f.Reason, Rejected: f.IsRejected()}, nil
 	}
 	if waiting := probed.Waiting; waiting != nil {
 		contact := health.Contact{Presence: health.Empty, NodeID: evidence.Of(waiting.NodeID)}

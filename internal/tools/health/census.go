@@ -37,6 +37,7 @@ type Contact struct {
 	Address  string
 	Presence Presence
 	Reason   string                // why the address is silent
+	Rejected bool                  // a server runs at the silent address, but TLS or SASL with it fails
 	NodeID   evidence.Value[int32] // a waiting node reports it; otherwise from the registration with this address
 
 	// Only a running controller has these.

@@ -171,8 +171,7 @@ func (c *Census) controllersDown(silent []Contact) *Outage {
 	o := &Outage{
 		Cause: ControllersDown,
 		What:  fmt.Sprintf("no leader responds, and no controller responds at %s", c.someAddresses(silent)),
-		Fix: "start " + names(silent) + ", or check the network; then run: " +
-			c.Connection.Kstorage("status", "--wait").AfterStart().String(),
+		Fix:   c.fixSilent() + "; then run: " + c.Connection.Kstorage("status", "--wait").AfterStart().String(),
 	}
 	running := c.with(Running)
 	switch {
@@ -185,6 +184,19 @@ func (c *Census) controllersDown(silent []Contact) *Outage {
 		o.Fix += "\nonly if no majority can start because disks are lost for good, " + c.fixRecover()
 	}
 	return o
+}
+
+// fixSilent begins with the stopped nodes, because a controller can refuse a valid SCRAM user until there is a leader.
+func (c *Census) fixSilent() string {
+	var fixes []string
+	if stopped := slices.DeleteFunc(c.with(Silent), func(s Contact) bool { return s.Rejected }); len(stopped) > 0 {
+		fixes = append(fixes, "start "+names(stopped)+", or check the network")
+	}
+	if rejected := slices.DeleteFunc(c.with(Silent), func(s Contact) bool { return !s.Rejected }); len(rejected) > 0 {
+		fixes = append(fixes, "TLS or SASL fails between this command and "+names(rejected)+
+			": check the certificates, trust stores and credentials on both sides, and for SCRAM see docs/troubleshooting.md")
+	}
+	return strings.Join(fixes, "\n")
 }
 
 func allEmpty(empty []Contact) *Outage {

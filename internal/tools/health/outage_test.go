@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -76,6 +77,28 @@ func TestOutage(t *testing.T) {
 		o := test.census.judge()
 		if o.Cause != test.cause || !strings.Contains(o.What+"\n"+o.Fix, test.text) {
 			t.Errorf("%s: %+v, want %s and %q", test.name, o, test.cause, test.text)
+		}
+	}
+}
+
+func TestRejectedNodeIsNotToBeStarted(t *testing.T) {
+	const rejected = "TLS or SASL fails between this command and "
+	for _, test := range []struct {
+		rejected []int
+		want     []string // the beginnings of the lines up to the next command
+	}{
+		{nil, []string{"start node 2 at c2:1, node 3 at c3:1, or check the network"}},
+		{[]int{2}, []string{"start node 3 at c3:1, or check the network", rejected + "node 2 at c2:1: "}},
+		{[]int{2, 3}, []string{rejected + "node 2 at c2:1, node 3 at c3:1: "}},
+	} {
+		c := censusOf("rss", 1, 2, 3)
+		for _, id := range test.rejected {
+			c.Contacts[id-1].Rejected = true
+		}
+		o := c.judge()
+		steps, _, _ := strings.Cut(o.Fix, "; then run: kstorage status")
+		if o.Cause != ControllersDown || !slices.EqualFunc(strings.Split(steps, "\n"), test.want, strings.HasPrefix) {
+			t.Errorf("%v: %+v", test.rejected, o)
 		}
 	}
 }

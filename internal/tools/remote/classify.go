@@ -102,7 +102,7 @@ func classifyUnsupported(err error) *Failure {
 // for the upper half of the length of a response.
 const tlsAlertPrefix = 0x1503
 
-const reasonClosed = "the connection was closed without a response"
+const reasonClosed, reasonUsesTLS = "the connection was closed without a response", "the listener uses TLS"
 
 // classifyLost classifies a request without a response that can be read.
 func classifyLost(err error) *Failure {
@@ -121,7 +121,7 @@ func classifyLost(err error) *Failure {
 		f.Fix.Node = "" // between nodes, a frozen one is the likelier cause
 	case isFrame && frame.Length>>16 == tlsAlertPrefix:
 		f.Cause = Corrupt
-		f.Reason = "the listener uses TLS"
+		f.Reason = reasonUsesTLS
 		f.Final = true
 		f.Fix.Client = "set security.protocol=SSL, or SASL_SSL, in the file of --command-config"
 	case isAuth && auth.OwnCertificate(): // TLS 1.3 reports this only after the handshake

@@ -2,6 +2,8 @@ package remote
 
 import (
 	"context"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -16,6 +18,7 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/security/issuer"
 )
 
 func TestClassify(t *testing.T) {
@@ -38,6 +41,39 @@ func TestClassify(t *testing.T) {
 		"a message that looks corrupt": {fmt.Errorf("%v", wire.ErrCorrupt), false, false},
 	} {
 		if f := Classify(fmt.Errorf("c1:1: %w", test.err)); f.Unsent != test.unsent || f.Final != test.final {
+			t.Errorf("%s: %+v", name, *f)
+		}
+	}
+}
+
+// Only a rejection shows that a server runs. The port of a stopped container accepts a connection and closes it.
+func TestIsRejected(t *testing.T) {
+	inTLS := func(err error) error { return classifyAuth(&wire.AuthError{TLS: true, Err: err}) }
+	inSASL := func(err error) error { return classifyAuth(&wire.AuthError{Err: err}) }
+	ownCertificate := &wire.AuthError{TLS: true, Err: errors.New("tls: bad certificate")}
+	wrongPassword := &wire.AuthError{Code: kerr.SaslAuthenticationFailed.Code, Err: errors.New("invalid credentials")}
+	for name, test := range map[string]struct {
+		err  error
+		want bool
+	}{
+		"an untrusted certificate":  {inTLS(x509.UnknownAuthorityError{}), true},
+		"an expired certificate":    {inTLS(x509.CertificateInvalidError{Reason: x509.Expired}), true},
+		"another name":              {inTLS(x509.HostnameError{Certificate: &x509.Certificate{}, Host: "c1"}), true},
+		"the client's certificate":  {fmt.Errorf("%w: %w", wire.ErrDisconnected, ownCertificate), true},
+		"a client without TLS":      {&wire.FrameError{Length: tlsAlertPrefix << 16}, true},
+		"a wrong password":          {classifyAuth(wrongPassword), true},
+		"no principal of that host": {inSASL(&issuer.Error{}), true},
+		"a KDC that is down":        {inSASL(&issuer.Error{Temporary: true}), false},
+		"a closed handshake":        {inTLS(io.EOF), false},
+		"a reset handshake":         {inTLS(syscall.ECONNRESET), false},
+		"a slow handshake":          {inTLS(context.DeadlineExceeded), false},
+		"a timeout of the socket":   {inTLS(os.NewSyscallError("read", syscall.ETIMEDOUT)), false},
+		"an interrupted handshake":  {inTLS(context.Canceled), false},
+		"a closed login":            {wire.LoginError{Err: wire.ErrDisconnected}, false},
+		"a refused connection":      {ClassifyDial(syscall.ECONNREFUSED), false},
+		"a refused request":         {Refuse(kmsg.Fetch, kerr.InvalidRequest.Code, nil), false},
+	} {
+		if f := Classify(test.err); f.IsRejected() != test.want {
 			t.Errorf("%s: %+v", name, *f)
 		}
 	}

@@ -73,6 +73,12 @@ func (f *Failure) IsDown() bool {
 	return f.Cause == ConnectionRefused || f.Cause == HostSilent || f.Cause == NoNetwork
 }
 
+// IsRejected reports whether a server runs at the address, but TLS or SASL with it has failed for good.
+func (f *Failure) IsRejected() bool {
+	isCutOff := f.Cause == TLSFailure && (errors.As(f, new(syscall.Errno)) || errors.Is(f, context.Canceled))
+	return f.Final && !isCutOff && (errors.As(f, new(*wire.AuthError)) || f.Reason == reasonUsesTLS)
+}
+
 // IsClosedOutsideLogin reports whether the peer has closed the connection, but not in response to a credential. That
 // does not show that the node is down: the port of a container does it while its node starts, and so does a running
 // node with another security.protocol.
