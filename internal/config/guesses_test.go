@@ -111,6 +111,8 @@ func TestTextsOfFixes(t *testing.T) {
 			Without("listeners", "advertised.listeners", "inter.broker.listener.name"), "add CONTROLLER:PLAINTEXT to "},
 		"a typo of a short name that is used": {only("SSL").With("listeners=SLL://:9092"),
 			"if SLL and SSL are one listener, give it the name SSL"},
+		"a comment after a blank in the map": {shipped.Broker.With(theMap + "=PLAINTEXT:SSL, CONTROLLER: SSL#was TLS"),
+			"remove the comment"},
 		"an odd character stays out of the map": {shipped.Broker.With("controller.listener.names=CONTROLLER // ours"),
 			"list all listeners"},
 	} {

@@ -28,7 +28,7 @@ func (l *loader) findLostAddresses() {
 			if hasSeveralAddresses(entry) {
 				fix := "separate the addresses with commas"
 				if !l.lacksComma(key, entry) || hasComment(key, entry) { // #HOST#:9093 loses text too
-					fix = cmp.Or(l.fixStray(key), "write each address as HOST:PORT")
+					fix = cmp.Or(l.fixStray(key), listForms[key])
 				}
 				l.loseAddress(key, fmt.Sprintf("only the last address of %q counts", entry), fix)
 			}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -87,5 +88,14 @@ func TestLateProblemKeepsItsFix(t *testing.T) {
 		if fixes := fixesOf(t, f); !strings.HasPrefix(fixes[len(fixes)-1], want) {
 			t.Errorf("the last fix is %q, want %q", fixes[len(fixes)-1], want)
 		}
+	}
+}
+
+// The fix for the first line looks for the names before their lines are parsed.
+func TestEarlyProblemDoesNotHideLaterNames(t *testing.T) {
+	f := slices.Concat(shipped.File{"controller.listener.names=A B,"},
+		shipped.Server.Without("controller.listener.names").With("listeners=A://:1,B://:2", "early.start.listeners=A B,"))
+	if fixes := fixesOf(t, f); len(fixes) != 2 || !strings.HasPrefix(fixes[1], "separate the entries of early") {
+		t.Errorf("the fixes are %q", fixes)
 	}
 }

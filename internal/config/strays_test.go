@@ -156,6 +156,8 @@ func TestMistypedEntryGetsItsForm(t *testing.T) {
 		"listeners=PLAINTEXT ://:9092":                         listener,
 		"listeners=PLAINTEXT kafka:9092":                       listener,
 		"listeners=PLAINTEXT://:9092.SSL://:9094":              listener,
+		"listeners=PLAINTEXT://:9092,#off#OLD://:9099":         listener,
+		"listeners=#NAME#://:9092":                             listener,
 		"listeners=PLAINTEXT://#HOST#:9092":                    listener,
 		"advertised.listeners=PLAINTEXT://kafka:909#ID#":       listener,
 		protocolsKey + "=PLAINTEXT:SSL,CONTROLLER;PLAINTEXT":   entry,
@@ -166,6 +168,23 @@ func TestMistypedEntryGetsItsForm(t *testing.T) {
 	} {
 		if got := fixesOf(t, shipped.Broker.With(line)); len(got) != 1 || !strings.HasPrefix(got[0], want) {
 			t.Errorf("%s: the fixes are %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestFixForLostAddress(t *testing.T) {
+	for line, want := range map[string]string{
+		serversKey + "=a:9093 b:9093":  "separate the addresses with commas",
+		serversKey + "=a:9093 #b:9093": "remove the comment from " + serversKey,
+		serversKey + "=a:9093|b:9093":  "write HOST:PORT,HOST:PORT",
+		votersKey + "=1@#HOST#:9093":   "write ID@HOST:PORT,ID@HOST:PORT",
+	} {
+		c, err := Parse(Input{File: "F", Content: []byte(shipped.Broker.With(line).String()), Lenient: true}, noEnv)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if fix := problems(t, c.CheckControllerLists())[0].Fix; !strings.HasPrefix(fix, want) {
+			t.Errorf("%s: the fix is %q, want %q", line, fix, want)
 		}
 	}
 }
