@@ -186,7 +186,7 @@ func (c *Census) controllersDown(silent []Contact) *Outage {
 	return o
 }
 
-// fixSilent begins with the stopped nodes, because a controller can refuse a valid SCRAM user until there is a leader.
+// fixSilent returns the steps for the silent nodes. A start comes first, because SCRAM can fail without a leader.
 func (c *Census) fixSilent() string {
 	var fixes []string
 	if stopped := slices.DeleteFunc(c.with(Silent), func(s Contact) bool { return s.Rejected }); len(stopped) > 0 {
@@ -194,7 +194,7 @@ func (c *Census) fixSilent() string {
 	}
 	if rejected := slices.DeleteFunc(c.with(Silent), func(s Contact) bool { return !s.Rejected }); len(rejected) > 0 {
 		fixes = append(fixes, "TLS or SASL fails between this command and "+names(rejected)+
-			": check the certificates, trust stores and credentials on both sides, and for SCRAM see docs/troubleshooting.md")
+			": check the certificates, trust stores and credentials on both sides")
 	}
 	return strings.Join(fixes, "\n")
 }

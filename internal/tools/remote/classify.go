@@ -102,7 +102,8 @@ func classifyUnsupported(err error) *Failure {
 // for the upper half of the length of a response.
 const tlsAlertPrefix = 0x1503
 
-const reasonClosed, reasonUsesTLS = "the connection was closed without a response", "the listener uses TLS"
+const reasonClosed = "the connection was closed without a response"
+const reasonUsesTLS = "the listener uses TLS"
 
 // classifyLost classifies a request without a response that can be read.
 func classifyLost(err error) *Failure {

@@ -74,6 +74,7 @@ func (f *Failure) IsDown() bool {
 }
 
 // IsRejected reports whether a server runs at the address, but TLS or SASL with it has failed for good.
+// A handshake that the socket or the caller has cut off does not show that.
 func (f *Failure) IsRejected() bool {
 	isCutOff := f.Cause == TLSFailure && (errors.As(f, new(syscall.Errno)) || errors.Is(f, context.Canceled))
 	return f.Final && !isCutOff && (errors.As(f, new(*wire.AuthError)) || f.Reason == reasonUsesTLS)
