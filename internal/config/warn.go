@@ -60,7 +60,7 @@ func (l *loader) warnOfMissingHost(key, servers string) {
 	for _, entry := range splitList(p.resolved) {
 		if address, ok := parseAddress(entry[strings.Index(entry, "@")+1:]); ok && address.Host == "" {
 			l.warning(key, fmt.Sprintf("%q has no host, so %s can exit; "+
-				"write the host of each controller, or localhost if all nodes run on one host", entry, servers))
+				"write the host of each controller, or localhost if all nodes reach it there", entry, servers))
 			return
 		}
 	}
