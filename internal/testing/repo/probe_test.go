@@ -17,7 +17,7 @@ import (
 	"kstorage/internal/testing/cluster"
 )
 
-// probe uses the programs of any release as an operator does, and collects the names that they show.
+// probe uses the programs as an operator does, and collects the names that they show.
 type probe struct {
 	t        *testing.T
 	bin, dir string
@@ -72,9 +72,7 @@ func (p probe) formatting() {
 	p.json("kstorage random-uuid", "")
 	p.json("kstorage info", "-c missing")
 	p.json("kstorage info", "-c F1")
-	if p.names["flag kstorage format --restore"] {
-		p.json("kstorage format", "-c F1 -s -t "+cluster.ID+" --dry-run --restore "+name)
-	}
+	p.json("kstorage format", "-c F1 -s -t "+cluster.ID+" --dry-run --restore "+name)
 	p.json("kstorage format", "-c F1 -s -t "+cluster.ID+" -S SCRAM-SHA-256=[name=alice,password=secret]")
 	p.json("kstorage format", "-c F1 -s -t "+cluster.ID+" --ignore-formatted")
 	p.json("kstorage format", "-c F2 -N -t "+cluster.ID+" --kafka-version 4.0.1")
@@ -153,11 +151,8 @@ func (p probe) help(command string) string {
 	return text
 }
 
-// json collects the keys of a command's output, if the release has the command. A failure is a document too.
+// json collects the keys of a command's output. A failure is a document too.
 func (p probe) json(command, args string) {
-	if !p.names["command "+strings.Join(strings.Fields(command)[:2], " ")] {
-		return
-	}
 	out, err := p.command(command + " --json " + args).Output()
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok && len(out) == 0 {
 		out = failed.Stderr

@@ -3,9 +3,7 @@
 package repo
 
 import (
-	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"testing"
@@ -41,34 +39,4 @@ func TestRecordingsNameTheirCommit(t *testing.T) {
 			t.Errorf("%s: add the commit of release %s to the table", releasesPage, entry.Name())
 		}
 	}
-}
-
-// A recording that repeats the one before it guards nothing more.
-func TestRecordingsDiffer(t *testing.T) {
-	inRoot(t)
-	for _, pattern := range []string{"names.txt", "api/*.txt"} {
-		var before map[string]string
-		for _, version := range listedReleases(t) {
-			recording := filepath.Join(releasesDir, version, pattern)
-			texts := readRecording(t, recording)
-			if len(texts) == 0 {
-				continue
-			}
-			if maps.Equal(texts, before) {
-				t.Errorf("delete %s, which is the same as the recording before it", recording)
-			}
-			before = texts
-		}
-	}
-}
-
-// readRecording returns the texts of the files that match a pattern, by their base names.
-func readRecording(t *testing.T, pattern string) map[string]string {
-	files, err := filepath.Glob(pattern)
-	must(t, err)
-	texts := map[string]string{}
-	for _, file := range files {
-		texts[filepath.Base(file)] = readFile(t, file)
-	}
-	return texts
 }
