@@ -66,9 +66,6 @@ func (s *session) aftermathText(outage *election.Outage, short client.Shortfall)
 const shownPartitions = 20
 
 func (s *session) planText(plan election.Plan, steps []election.Step) string {
-	if len(plan) == 0 {
-		return "No partition needs an election.\n"
-	}
 	return s.planTable(plan) + "\n" + s.electionStepsText(steps)
 }
 
