@@ -109,9 +109,9 @@ jobs:
               go test -tags "$TAGS" -timeout 2h ./interop/kafkacontroller -seed="$SEED" -clusters=5
           - name: light brokers # alone, because it needs an idle machine
             run: go test -tags "$TAGS" -timeout 1h ./interop -run '^TestFailoverWithMutualTLS$' -light-brokers=1000
-          - name: slow and mixed links # against release 0.11.0 of testdata/released
+          - name: slow and mixed links # against release 0.29.0 of testdata/released
             run: |
-              git fetch --depth 1 origin 50d64720b1fbb35787837348f87c302233ea60da
+              git fetch --depth 1 origin 26b32b3489f792d6e7597b088ef3c31b43274833
               git worktree add "$RUNNER_TEMP/baseline" FETCH_HEAD
               make -C "$RUNNER_TEMP/baseline" build
               go run -tags urfave_cli_no_docs,bench ./bench -baseline "$RUNNER_TEMP/baseline/bin/kstorage" links
