@@ -49,3 +49,15 @@ func TestPurgeSurvivesCrashes(t *testing.T) {
 		}
 	}
 }
+
+func TestSplitSegmentIsPrivate(t *testing.T) {
+	d := crashdisk.New()
+	l, _ := open(t, d)
+	appendSync(t, l, batch(0, 1, 1, 10), batch(1, 1, 1, 10))
+	must(t, l.splitAt(1))
+	info, err := d.Stat(l.newSegment(1).name)
+	must(t, err)
+	if info.Mode().Perm() != 0o640 {
+		t.Errorf("the mode is %v", info.Mode())
+	}
+}
