@@ -41,8 +41,9 @@ func Parent(path string) string {
 }
 
 // Reason returns the operating system's message in err, without the path. To a permission error it adds the effective
-// user id, because containers often have users without names.
+// user id, and the owner of a file. It gives no names, because containers often have users without them.
 func Reason(err error) string {
+	owner := otherOwner(err)
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathErr.Err
 	}
@@ -50,9 +51,26 @@ func Reason(err error) string {
 		err = linkErr.Err
 	}
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
-		return fmt.Sprintf("%v for user id %d", err, os.Geteuid())
+		return fmt.Sprintf("%v for user id %d%s", err, os.Geteuid(), owner)
 	}
 	return err.Error()
+}
+
+// otherOwner returns a remark that names the owner of a file that this user may not open. It is "" for other errors.
+func otherOwner(err error) string {
+	denied, ok := errors.AsType[*fs.PathError](err)
+	if !ok || !errors.Is(denied, fs.ErrPermission) {
+		return ""
+	}
+	info, err := os.Stat(denied.Path)
+	if err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	owner := info.Sys().(*syscall.Stat_t).Uid
+	if int(owner) == os.Geteuid() {
+		return ""
+	}
+	return fmt.Sprintf(" (the file belongs to user id %d)", owner)
 }
 
 // FixRead returns the fix for a file that cannot be read: otherwise, unless the user lacks the permission.

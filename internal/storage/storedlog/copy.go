@@ -122,16 +122,24 @@ func Salvage(fsys disk.FS, path string, progress Progress) (*Copy, error) {
 	}
 	c, err := readStable(fsys, path, progress)
 	if err != nil {
-		fix := "copy the directory again, or use that of another node"
-		switch {
-		case errors.Is(err, fs.ErrPermission):
-			fix = "run the command as root"
-		case errors.Is(err, errNewerKafka):
-			fix = metadata.FixNewer + "; the log is intact, so keep it"
-		}
-		return nil, &problem.Problem{What: "cannot read the metadata log in " + path, Where: err.Error(), Fix: fix, Err: err}
+		return nil, unreadableLog(path, err)
 	}
 	return c, nil
+}
+
+func unreadableLog(path string, err error) error {
+	p := &problem.Problem{
+		What: "cannot read the metadata log in " + path, Where: err.Error(), Err: err,
+		Fix: "copy the directory again, or use that of another node",
+	}
+	switch failed, hasPath := errors.AsType[*fs.PathError](err); {
+	case hasPath && errors.Is(err, fs.ErrPermission):
+		p.Where = failed.Path + ": " + disk.Reason(err)
+		p.Fix = "run the command as the owner of the files, or as root"
+	case errors.Is(err, errNewerKafka):
+		p.Fix = metadata.FixNewer + "; the log is intact, so keep it"
+	}
+	return p
 }
 
 func fixNoLog(fsys disk.FS, path string) string {
