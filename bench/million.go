@@ -45,7 +45,7 @@ func measureDump(l *lab) ([]*figure, error) {
 	defer os.Remove(path)
 	command := func(s system) *exec.Cmd {
 		if s == ours {
-			return exec.Command(l.kstorage, "dump", "--json", path)
+			return exec.Command(l.kstorage, "dump", "--show-secrets", "--json", path)
 		}
 		return l.java([]string{"-Xmx256M"}, "warn",
 			"org.apache.kafka.tools.DumpLogSegments", "--cluster-metadata-decoder", "--files", path)

@@ -75,7 +75,7 @@ func kafkaDump(t *testing.T, path string) []entry {
 // kstorageDump is kafkaDump with `kstorage dump --json`.
 func kstorageDump(t *testing.T, path string) []entry {
 	t.Helper()
-	r := kstorage(t, filepath.Dir(path), nil, "dump", "--json", path)
+	r := kstorage(t, filepath.Dir(path), nil, "dump", "--show-secrets", "--json", path)
 	if r.exit != 0 || r.stderr != "" {
 		t.Fatal(r)
 	}

@@ -20,8 +20,9 @@ import (
 
 // dumpOptions are the options of dump.
 type dumpOptions struct {
-	state cli.Switch
-	topic cli.Text
+	state       cli.Switch
+	topic       cli.Text
+	showSecrets cli.Switch
 }
 
 func (s *session) dumpCommand() *urfave.Command {
@@ -29,22 +30,23 @@ func (s *session) dumpCommand() *urfave.Command {
 	return &urfave.Command{
 		Name: "dump", Category: own,
 		Usage:     "Print the contents of snapshots, log segments and other files.",
-		UsageText: "kstorage dump [--state] [--topic NAME] [--json] PATH...",
+		UsageText: "kstorage dump [--state | --show-secrets] [--topic NAME] [--json] PATH...",
 		Args:      true,
 		Flags: []urfave.Flag{
 			s.Switch(&o.state, urfave.BoolFlag{Name: "state",
-				Usage: cli.Summary("Print the resulting metadata, without secrets.") +
+				Usage: cli.Summary("Print the resulting metadata.") +
 					"Print the metadata that results from the records, instead of the records. It takes one " +
-					"directory or snapshot, and hides secrets."}),
+					"directory or snapshot."}),
 			s.Text(&o.topic, urfave.StringFlag{Name: "topic",
 				Usage: cli.Summary("Print only what concerns this topic.") +
 					"Print only what concerns the topic `NAME`."}),
+			s.Switch(&o.showSecrets, urfave.BoolFlag{Name: optionShowSecrets,
+				Usage: cli.Summary("Print the records with their secrets.") +
+					"Print the records with their passwords, SCRAM keys and token ids, as kafka-dump-log does."}),
 		},
 		Description: `PATH is the metadata directory of a node, or a file: a snapshot, a log segment,
 quorum-state or meta.properties. A corrupt file is printed up to the corruption. With --json, each line is a
-JSON document.
-
-Without --state, the output contains passwords and the keys of SCRAM credentials, like that of kafka-dump-log.
+JSON document. Secrets are hidden.
 
 Example:
   kstorage dump --state data/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint`,
@@ -58,8 +60,10 @@ func (s *session) dump(o *dumpOptions, paths []string) error {
 		return cli.Usage("no file given")
 	case len(paths) > 1 && o.state.On:
 		return cli.Usage("--state takes one directory or snapshot")
+	case o.showSecrets.On && o.state.On:
+		return cli.Usage("the option --%s is not allowed with %s", optionShowSecrets, o.state.From)
 	}
-	options := dump.Options{JSON: s.JSON, Warn: s.Warn}
+	options := dump.Options{JSON: s.JSON, ShowSecrets: o.showSecrets.On, Warn: s.Warn}
 	if o.topic.IsSet() {
 		options.Topic = dump.NewTopic(o.topic.Value)
 	}

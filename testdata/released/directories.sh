@@ -45,7 +45,7 @@ snapshot() {
 keep() {
   mkdir -p "$out/$1"
   rm -f d1/.lock
-  if [ -e $segment ]; then kstorage dump --json $segment >"$out/$1/log.jsonl"; fi
+  if [ -e $segment ]; then kstorage dump --show-secrets --json $segment >"$out/$1/log.jsonl"; fi
   mv d1 "$out/$1/"
 }
 

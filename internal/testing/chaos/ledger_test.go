@@ -145,7 +145,7 @@ func segments(c *testbed, n *node) (files []string, bases []int64) {
 func (c *testbed) dump(files ...string) ([]byte, error) {
 	c.t.Helper()
 	var out, errs bytes.Buffer
-	cmd := exec.Command(c.program, append([]string{"dump", "--json"}, files...)...)
+	cmd := exec.Command(c.program, append([]string{"dump", "--show-secrets", "--json"}, files...)...)
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	if err := cmd.Run(); err != nil {
 		return out.Bytes(), fmt.Errorf("%w: %s", err, errs.Bytes())

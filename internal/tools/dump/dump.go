@@ -3,7 +3,7 @@
 //
 // The name of a file determines its kind. If the name is unknown, as for a copy, the first bytes do. Files of batches
 // are streamed, with one batch in memory. Everything intact is printed; then the error names the file, the byte and the
-// reason. Like Kafka's dump tool, it prints the salts and keys of SCRAM credentials.
+// reason. Unlike Kafka's dump tool, it hides secrets unless Options.ShowSecrets is set.
 //
 // The text form has a line for the file, for each batch, for each record, and for the end. The data of a record is
 // JSON, as Kafka's dump tool prints it. Explanations follow it after a #:
@@ -54,8 +54,9 @@ import (
 
 // Options selects the form and the content of the output.
 type Options struct {
-	JSON  bool   // one JSON document on each line, instead of text
-	Topic *Topic // nil selects everything
+	JSON        bool   // one JSON document on each line, instead of text
+	Topic       *Topic // nil selects everything
+	ShowSecrets bool   // only for File
 
 	Warn func(text string) // if set, it gets what the output may lack
 }
@@ -174,7 +175,7 @@ func stream(w io.Writer, in io.Reader, path string, o Options) error {
 	if o.Topic != nil && h.kind == kindSegment {
 		o.Topic.learnIDs(filepath.Dir(path))
 	}
-	p := &printer{w: w, json: o.JSON}
+	p := &printer{w: w, json: o.JSON, showSecrets: o.ShowSecrets}
 	p.head(path, h)
 	var end summary
 	switch h.kind {

@@ -70,7 +70,7 @@ type document struct {
 	Type     string
 	Data     json.RawMessage
 	Error    string
-	Value    []byte
+	Value    string
 	End      *endDocument
 	Quorum   json.RawMessage `json:"quorumState"`
 	MetaProp json.RawMessage `json:"metaProperties"`
@@ -122,7 +122,7 @@ func parse(tb testing.TB, out string) []document {
 func TestAsKafka(t *testing.T) {
 	for name, file := range kafkaFiles(t) {
 		t.Run(name, func(t *testing.T) {
-			out, err := dumped(file.data, file.name, Options{JSON: true})
+			out, err := dumped(file.data, file.name, Options{JSON: true, ShowSecrets: true})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -361,13 +361,13 @@ func TestCorruption(t *testing.T) {
 
 func TestNotDecoded(t *testing.T) {
 	data := batch(5, 1, []byte{1, 99, 0, 0})
-	out, _ := dumped(data, "00000000000000000005.log", Options{JSON: true})
+	out, _ := dumped(data, "00000000000000000005.log", Options{JSON: true, ShowSecrets: true})
 	const reason = "byte 1: unknown apiKey 99"
 	want := `{"offset":5,"timestamp":0,"error":"` + reason + `","value":"AWMAAA=="}` + "\n"
 	if !strings.Contains(out, want) {
 		t.Errorf("no line %s in\n%s", want, out)
 	}
-	out, _ = dumped(data, "00000000000000000005.log", Options{})
+	out, _ = dumped(data, "00000000000000000005.log", Options{ShowSecrets: true})
 	if want := "\n  5 not decoded (" + reason + "): 01630000\n"; !strings.Contains(out, want) {
 		t.Errorf("no line %s in\n%s", want, out)
 	}

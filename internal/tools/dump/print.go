@@ -17,10 +17,11 @@ import (
 
 // printer collects lines in buf and writes them in large pieces. err is the first error of w.
 type printer struct {
-	w    io.Writer
-	json bool
-	buf  []byte
-	err  error
+	w           io.Writer
+	json        bool
+	showSecrets bool
+	buf         []byte
+	err         error
 
 	timestamp int64 // of the batch
 }
@@ -128,7 +129,7 @@ func (p *printer) record(e record.Entry, r record.Record) {
 			p.buf = append(p.buf, `,"control":true`...)
 		}
 		begin := len(p.buf)
-		p.buf = record.AppendJSON(p.buf, r)
+		p.appendRecord(r, record.AppendJSON)
 		p.buf[begin] = ',' // continue the object
 	} else {
 		p.number("  ", e.Offset)
@@ -136,7 +137,7 @@ func (p *printer) record(e record.Entry, r record.Record) {
 		p.buf = append(p.buf, r.Message().Type...)
 		p.number(" v", int64(record.Version(r)))
 		p.buf = append(p.buf, ' ')
-		p.buf = record.AppendData(p.buf, r)
+		p.appendRecord(r, record.AppendData)
 		if format1Level {
 			p.printf("  # %s in format 1", features.KIP1262)
 		} else {
@@ -144,6 +145,14 @@ func (p *printer) record(e record.Entry, r record.Record) {
 		}
 	}
 	p.line()
+}
+
+func (p *printer) appendRecord(r record.Record, form func([]byte, record.Record) []byte) {
+	if p.showSecrets {
+		p.buf = form(p.buf, r)
+	} else {
+		p.buf = appendWithoutSecrets(p.buf, r, form)
+	}
 }
 
 // remark explains numbers: feature levels and timestamps.
@@ -171,13 +180,22 @@ func (p *printer) undecodable(e record.Entry, reason string) {
 		p.buf = append(p.buf, `,"error":`...)
 		p.buf = record.AppendText(p.buf, []byte(reason))
 		p.buf = append(p.buf, `,"value":"`...)
-		p.buf = base64.StdEncoding.AppendEncode(p.buf, e.Value)
+		p.appendBytes(e.Value, base64.StdEncoding.AppendEncode)
 		p.buf = append(p.buf, `"}`...)
 	} else {
 		p.printf("  %d not decoded (%s): ", e.Offset, reason)
-		p.buf = hex.AppendEncode(p.buf, e.Value)
+		p.appendBytes(e.Value, hex.AppendEncode)
 	}
 	p.line()
+}
+
+// appendBytes appends the value of a record that cannot be decoded, and so may have any secret.
+func (p *printer) appendBytes(value []byte, encode func(dst, src []byte) []byte) {
+	if p.showSecrets {
+		p.buf = encode(p.buf, value)
+	} else {
+		p.buf = append(p.buf, hidden...)
+	}
 }
 
 func (p *printer) end(s summary, err error) {

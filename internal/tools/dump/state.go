@@ -134,11 +134,8 @@ func (p statePrinter) topic(t metadata.Topic) {
 
 func (p statePrinter) configs(kind int8, resource string) {
 	for name, value := range p.Image.Configs(kind, resource) {
-		if config.Sensitive(kind, name) {
-			value = "[hidden]"
-		}
 		p.row("config").text("type", kmsg.ConfigResourceType(kind).String()).text("resource", resource).
-			text("name", name).text("value", value).end()
+			text("name", name).text("value", shownConfig(kind, name, value)).end()
 	}
 }
 
