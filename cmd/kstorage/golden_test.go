@@ -315,7 +315,7 @@ func (o outcome) differences(c goldenCase) map[string]string {
 		out["stderr"] = complaint
 	}
 	salts := randomSalts.MatchString(c.comment)
-	differ("tree", comparableTree(c.lines("tree"), salts), comparableTree(o.tree, salts))
+	differ("tree", comparableTree(c.wantedTree(), salts), comparableTree(o.tree, salts))
 	if _, ok := out["tree"]; ok {
 		return out // the files follow from it
 	}
@@ -385,6 +385,20 @@ func (o outcome) badStderr(c goldenCase) string {
 		}
 	}
 	return ""
+}
+
+// wantedTree returns the recorded tree, in which other users may not read a bootstrap.checkpoint that the tool writes.
+func (c goldenCase) wantedTree() []string {
+	lines := c.lines("tree")
+	for i, line := range lines {
+		name := line[strings.LastIndexByte(line, ' ')+1:]
+		before := c.files["pre/"+name+".hex"]
+		isKept := before != nil && bytes.Equal(before, c.files["post/"+name+".hex"])
+		if filepath.Base(name) == "bootstrap.checkpoint" && !isKept {
+			lines[i] = strings.Replace(line, "-0644 ", "-0640 ", 1)
+		}
+	}
+	return lines
 }
 
 // comparableTree removes the sizes of checkpoints with random salts, because the salts differ in length.
