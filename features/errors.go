@@ -7,15 +7,17 @@ import (
 
 // UnknownVersionError reports a release, or a name of a metadata.version level, that does not exist.
 type UnknownVersionError struct {
-	Release  string // as passed to ParseVersion
-	Unstable bool   // whether unstable levels were allowed
+	Release  string   // as passed to ParseVersion
+	Unstable bool     // whether unstable levels were allowed
+	Server   *Release // if the caller sets it, the message lists only the levels that this release supports
 }
 
 // Error returns Kafka's message, which lists the valid names.
 func (e *UnknownVersionError) Error() string {
 	var names []string
 	for _, v := range Versions() {
-		if v.Production() || e.Unstable {
+		isAllowed := v.Production() || e.Unstable
+		if isAllowed && (e.Server == nil || e.Server.DefaultVersion(e.Unstable).Includes(v)) {
 			names = append(names, v.String())
 		}
 	}

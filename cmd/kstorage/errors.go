@@ -118,6 +118,9 @@ func (s *session) explainOne(err error) error {
 
 // unknownRelease explains an error of features.ParseVersion. server is the node's release, or nil.
 func (s *session) unknownRelease(err error, server *features.Release) error {
+	if unknown, ok := errors.AsType[*features.UnknownVersionError](err); ok {
+		unknown.Server = server
+	}
 	return &problem.Problem{Verbatim: true, What: err.Error(), Where: s.given(cli.ReleaseVersion),
 		Fix: s.FixLevel(err, server)}
 }
