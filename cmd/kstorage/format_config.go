@@ -9,7 +9,7 @@ import (
 // installed Kafka, or nil.
 func (s *session) formatConfig(o *formatOptions, found *installed.Kafka) (config.Input, *config.Config, error) {
 	// --auto runs before every start, so it must pass what any older or newer server accepts.
-	o.Lenient = o.auto.On || installed.HasOtherSettings(o.kafkaVersion.Value, found)
+	o.Lenient = o.auto.On || o.mayGuess(found) || installed.HasOtherSettings(o.kafkaVersion.Value, found)
 	in, err := s.ConfigInput(&o.ConfigOptions)
 	if err != nil {
 		return in, nil, err

@@ -11,7 +11,8 @@ import (
 func (s *session) warnOfQuorumSecurity(
 	o *formatOptions, conf *config.Config, options format.Options, found *installed.Kafka,
 ) {
-	formatsForFound := o.usesAnyJar && found != nil && !choosesClusterIDLevel(options)
+	usesFound := (o.usesAnyJar && found != nil) || o.mayGuess(found)
+	formatsForFound := usesFound && !choosesClusterIDLevel(options)
 	runsKafka := options.Kafka >= format.KafkaLikely || formatsForFound
 	n := quorumauth.Node{Config: conf, RunsKafka: runsKafka, LocalHostName: s.LocalHostName}
 	if list := options.InitialControllers; list != nil {

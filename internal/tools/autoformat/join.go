@@ -139,7 +139,7 @@ func (n *joiningNode) join(cluster *backup.Backup, address string) (Result, erro
 
 // serverAt returns the installed release if it can run at a level, or else fallback.
 func (n *joiningNode) serverAt(level features.MetadataVersion, fallback *features.Release) *features.Release {
-	if guess := n.guess(); guess != nil && !isTooNew(level, guess, n.Format.Unstable) {
+	if guess := n.Installed.Guess(); guess != nil && !isTooNew(level, guess, n.Format.Unstable) {
 		return guess
 	}
 	return fallback

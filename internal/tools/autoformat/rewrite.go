@@ -16,7 +16,7 @@ const levelCheckTimeout = 3 * time.Second
 // chooseRewrite sets the release for which a formatted node may be rewritten. Package format has the conditions that
 // the files show. If the rewrite cannot help, a release that is only a guess is ignored.
 func (n *formattedNode) chooseRewrite(ctx context.Context) error {
-	server := cmp.Or(n.Format.Server, n.guess())
+	server := cmp.Or(n.Format.Server, n.Installed.Guess())
 	if n.Kstorage || server == nil {
 		return nil
 	}
