@@ -62,9 +62,7 @@ var callsInTunnel = append([]call{
 }, calls...)
 
 // needsNoLeader reports whether a call is done when it has asked the node at the tunnel.
-func (c call) needsNoLeader() bool {
-	return strings.Contains(c.command, "--cluster-id-from-quorum") || strings.Contains(c.command, "$ASKED")
-}
+func (c call) needsNoLeader() bool { return strings.Contains(c.command, "$ASKED") }
 
 // needsAllNodes reports whether a call must ask each controller.
 func (c call) needsAllNodes() bool {
@@ -73,7 +71,7 @@ func (c call) needsAllNodes() bool {
 
 // isForServer reports whether a call must reach the leader where a server does.
 func (c call) isForServer() bool {
-	return strings.Contains(c.command, "--auto") || strings.Contains(c.command, "add-controller")
+	return strings.HasPrefix(c.command, "kstorage format") || strings.Contains(c.command, "add-controller")
 }
 
 // TestTunnel makes each call through a tunnel to the leader and to a follower: first while nothing listens at the

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/health"
@@ -28,9 +30,7 @@ func (n *joiningNode) warnOfDefaults(ctx context.Context, leader remote.Member, 
 	if !n.Config.IsBroker {
 		return
 	}
-	if warning := judgeMinInSync(n.Config, image); warning != "" {
-		n.warn("%s", warning)
-	}
+	n.warnOfMinInSync(image)
 	raised := slices.DeleteFunc(slices.Clone(controllerKeys), func(key string) bool { return n.Config.Int(key) <= 1 })
 	if len(raised) == 0 {
 		return
@@ -44,17 +44,46 @@ func (n *joiningNode) warnOfDefaults(ctx context.Context, leader remote.Member, 
 	}
 }
 
-// judgeMinInSync returns a warning, or "". The value for all brokers wins over their files. The first leader sets it
-// from its own file if the cluster has eligible leader replicas.
-func judgeMinInSync(conf *config.Config, image *metadata.Image) string {
+// judgeNewCluster holds back a broker whose min.insync.replicas would have no effect, while the cluster has no topic.
+// Once it has topics, a missing broker would not protect them, and would only leave them fewer replicas.
+func (n *joiningNode) judgeNewCluster(view clusterView) *problem.Problem {
+	topics, _ := view.metadata.Image.Topics()
+	isNew := topics == 0 && !view.skipped.Replicas
+	overridden := overriddenMinInSync(n.Config, view.metadata.Image)
+	if overridden == "" || !isNew || n.Kstorage { // a kstorage broker stores no topics
+		return nil
+	}
+	setting := fmt.Sprintf("%s=%d", minInSyncKey, n.Config.Int(minInSyncKey))
+	command := shell.Program("kafka-configs.sh", shell.Option("--bootstrap-controller", view.leader)...)
+	if n.needsCredentials() {
+		command = command.With("--command-config", "CLIENT.properties")
+	}
+	command = command.With("--alter", "--entity-type", "brokers", "--entity-default", "--add-config", setting)
+	return &problem.Problem{
+		What:  "the cluster to get " + setting,
+		Where: overridden,
+		Fix: "raise the cluster's value: " + command.String() +
+			"\nto keep the cluster's value instead, remove the setting from this broker, and run the command again",
+	}
+}
+
+func (n *joiningNode) warnOfMinInSync(image *metadata.Image) {
+	if overridden := overriddenMinInSync(n.Config, image); overridden != "" {
+		n.warn("%s; to raise that, run %v", overridden, health.SetMinISRCommand(fmt.Sprint(n.Config.Int(minInSyncKey))))
+	}
+}
+
+// overriddenMinInSync says that the broker's value has no effect, or returns "". The value for all brokers wins over
+// their files. The first leader sets it from its own file if the cluster has eligible leader replicas.
+func overriddenMinInSync(conf *config.Config, image *metadata.Image) string {
 	text, isSet := image.Config(config.OfServer, "", minInSyncKey)
 	applied, err := strconv.Atoi(text)
 	wanted := conf.Int(minInSyncKey)
 	if !isSet || err != nil || applied >= wanted {
 		return ""
 	}
-	return fmt.Sprintf("%s=%d (%s) has no effect, because the cluster has %d for all brokers; to raise that, run %v",
-		minInSyncKey, wanted, conf.Source(minInSyncKey), applied, health.SetMinISRCommand(fmt.Sprint(wanted)))
+	return fmt.Sprintf("%s=%d (%s) has no effect, because the cluster has %d for all brokers",
+		minInSyncKey, wanted, conf.Source(minInSyncKey), applied)
 }
 
 // judgeDefault returns a warning, or "". ofLeader is the setting of the active controller.

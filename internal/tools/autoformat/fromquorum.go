@@ -21,12 +21,13 @@ import (
 const levelTimeout = 5 * time.Second
 
 // Quorum is the controllers in a node's configuration, as --cluster-id-from-quorum asks them. It sends the requests of
-// --auto for the id and the level, but does not read the metadata, so none of the guards that need the leader applies.
+// --auto for the id and the level. Of the guards that need the leader, it applies those for brokers.
 type Quorum struct {
 	Config   *config.Config
 	Option   string // names --cluster-id-from-quorum or its variable
 	ClientID string
 	Random   io.Reader // for the client instance id (KIP-1313)
+	DryRun   bool
 	Timeout  time.Duration
 	Waits    func(*problem.Problem) // as in Options
 	OnSlow   func(text string)      // is called, from several goroutines, if a controller is slow to respond
@@ -54,8 +55,24 @@ func (q Quorum) connector() (_ connector, warnings []string, err error) {
 	return newConnector(o), remote.CertificateWarnings(q.Config, settings), nil
 }
 
-// Complete adds the id and the level of the cluster to o. A node with an id keeps what it has.
+// Complete adds the id and the level of the cluster to o. A node with an id keeps what it has. For a broker, it returns
+// only when formatting is safe.
 func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options, error) {
+	ctx, cancel := context.WithTimeout(ctx, q.Timeout)
+	defer cancel()
+	dirs := readDirectories(q.Config)
+	completed, err := q.withIdentity(ctx, o, dirs)
+	if err != nil || !q.Config.IsBroker {
+		return completed, err
+	}
+	n := &node{Options: Options{Config: q.Config, Format: o, DryRun: q.DryRun, Timeout: q.Timeout}, dirs: dirs}
+	err = q.guardBroker(ctx, n, completed)
+	completed.Warnings = append(completed.Warnings, n.warnings...)
+	return completed, err
+}
+
+// withIdentity is Complete without the guards for brokers.
+func (q Quorum) withIdentity(ctx context.Context, o format.Options, dirs directories) (format.Options, error) {
 	conf := q.Config
 	if conf.IsController && o.StaticVoters {
 		return o, &problem.Problem{
@@ -65,7 +82,6 @@ func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options,
 		}
 	}
 	o.NoInitialControllers = conf.IsController
-	dirs := readDirectories(conf)
 	warnings, err := checkMounts(q.Root, dirs)
 	if err != nil {
 		return o, err

@@ -43,15 +43,8 @@ func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
 		n.warnOfLayout(image.ViewOf(n.Config.NodeID))
 	}
 	n.warnOfAddresses(view)
-	n.warnOfOtherDisk(image.ViewOf(n.Config.NodeID))
-	if n.Config.IsBroker && !n.AcceptLostReplicas {
-		n.warnOfOfflinePartitions(image)
-	}
-	mayBeEligible := view.skipped.Replicas || isEligibleWithoutData(image, n.Config.NodeID, n.dirs.partitions())
-	if n.Config.IsBroker && mayBeEligible {
-		if err := n.forgetCleanShutdown(); err != nil {
-			return Result{}, err
-		}
+	if err := n.giveUpReplicas(view); err != nil {
+		return Result{}, err
 	}
 	if n.rejoinsAfterLoss() {
 		return n.addDirectories()
@@ -61,6 +54,22 @@ func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
 		return result, err
 	}
 	return result, n.storeAcceptance()
+}
+
+// giveUpReplicas prepares the start of a node that has passed judgeBroker, without any replicas that it has lost.
+func (n *joiningNode) giveUpReplicas(view clusterView) error {
+	image := view.metadata.Image
+	n.warnOfOtherDisk(image.ViewOf(n.Config.NodeID))
+	if !n.Config.IsBroker {
+		return nil
+	}
+	if !n.AcceptLostReplicas {
+		n.warnOfOfflinePartitions(image)
+	}
+	if view.skipped.Replicas || isEligibleWithoutData(image, n.Config.NodeID, n.dirs.partitions()) {
+		return n.forgetCleanShutdown()
+	}
+	return nil
 }
 
 // levelOf returns the level for the files of a node that joins. Those of the lowest known level also suit older ones.

@@ -1,0 +1,117 @@
+package autoformat
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	"kstorage/format"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/remote"
+	"kstorage/internal/tools/rendezvous"
+	"kstorage/metaprops"
+)
+
+// guardBroker waits until a broker that o would format passes judgeBroker. As with --auto, a broker whose own files
+// show that it has lost no replica needs no network.
+func (q Quorum) guardBroker(ctx context.Context, n *node, o format.Options) error {
+	plan, err := format.New(o)
+	if err != nil || len(plan.Format)+len(plan.Identified) == 0 { // the caller's plan reports the error
+		return nil
+	}
+	if o.ClusterID != nil {
+		n.required = *o.ClusterID
+	} else {
+		n.required, _ = n.dirs.ClusterID()
+	}
+	if o.ClusterID == nil && n.dirs.metadata().State == metaprops.Formatted {
+		var log ownLog
+		n.dirs, log = readBroker(n.dirs, n.Config.NodeID)
+		hasReplicas := n.dirs.hasReplicas(log, n.Config.NodeID)
+		if hasReplicas.IsYes() {
+			return nil
+		}
+		n.loss = newLoss(hasReplicas, n.dirs, log)
+	}
+	connect, _, err := q.connector() // identify has its warnings
+	if err != nil {
+		return err
+	}
+	return q.awaitBroker(ctx, &joiningNode{node: n, connect: connect})
+}
+
+// awaitBroker judges the leader's metadata until the broker passes, or until ctx ends.
+func (q Quorum) awaitBroker(ctx context.Context, n *joiningNode) error {
+	reporter := newWaitReporter(q.Waits)
+	var waits *problem.Problem
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
+		view, obstacle := n.readCluster(ctx, q.addresses())
+		isEmpty := len(n.dirs.In(metaprops.Formatted)) == 0
+		switch {
+		case obstacle == nil:
+			obstacle = n.judgeBroker(view)
+		case isDenied(obstacle) && isEmpty: // a broker needs that permission to run, so this one is probably new
+			n.warn("cannot see whether broker %d has lost replicas: %s", n.Config.NodeID, obstacle.Where)
+			return nil
+		}
+		if obstacle == nil {
+			n.warnOfMinInSync(view.metadata.Image)
+			return n.giveUpReplicas(view)
+		}
+		if !remote.Expired(ctx) || waits == nil { // the last round explains the wait better than a cancellation
+			waits = obstacle
+		}
+		if !remote.Expired(ctx) {
+			reporter.report(waits)
+		}
+		if !wire.Sleep(ctx, pause) {
+			return n.timedOut(waits)
+		}
+	}
+}
+
+// readCluster reads the metadata of the first leader that a controller names and that responds. Otherwise it returns
+// what to wait for.
+func (n *joiningNode) readCluster(ctx context.Context, addresses []string) (clusterView, *problem.Problem) {
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	responses := make(chan report, len(addresses))
+	for _, address := range addresses {
+		requests.Go(func() {
+			c := n.connect(address)
+			defer c.Close()
+			responses <- ask(ctx, c, address, rendezvous.Status{}, n.required)
+		})
+	}
+	var failure *problem.Problem
+	reports := map[string]report{}
+	for range addresses {
+		r := <-responses
+		reports[r.address] = r
+		if isDenied(r.err) {
+			failure = explain(n.Config, r.address, r.err)
+			failure.What = "a response of the controllers"
+		}
+		if !r.HasLeader || r.err != nil || r.ClusterID != cmp.Or(n.required, r.ClusterID) {
+			continue
+		}
+		read := n.readAsServer(ctx, r)
+		r.leader = read.leader.Address
+		if read.err == nil {
+			return newClusterView(r, read.log, n.Config.NodeID), nil
+		}
+		failure = n.silentLeader(r, read.err)
+		failure.Fix = cmp.Or(read.fix, failure.Fix)
+	}
+	s := surveyOf(n.Config, addresses, reports, rendezvous.Status{})
+	return clusterView{}, cmp.Or(failure, &problem.Problem{
+		What:  fmt.Sprintf("a leader that knows the replicas of broker %d", n.Config.NodeID),
+		Where: strings.Join(s.states, "; "),
+		Fix:   strings.Join(append(s.fixes, n.fixNoLeader()), "\n"),
+	})
+}
