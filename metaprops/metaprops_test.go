@@ -246,7 +246,7 @@ func TestDateAsJava(t *testing.T) {
 
 func anyProperties(t *rapid.T) Properties {
 	escaped := rapid.RuneFrom([]rune(" \t\r\n\f\\=:#!ux0é\u0080中\U0001F600")) // rare in random strings
-	// No argument or variable can hold NUL, and Decode takes text between NULs for UTF-16.
+	// No argument or variable can hold NUL.
 	text := rapid.StringOf(rapid.Rune().Filter(func(r rune) bool { return r != 0 }))
 	p := Properties{
 		Version:   rapid.SampledFrom([]Version{V0, V1, V2}).Draw(t, "version"),

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -198,15 +199,16 @@ func (l *loader) unresolved(p property) string {
 
 // propertyOf returns a property of a UTF-8 file.
 func propertyOf(file, key string) (text, from string, ok bool, err error) {
-	b, err := textfile.Read(file)
+	raw, err := textfile.ReadRaw(file)
 	if err != nil {
 		return "", "", false, fmt.Errorf("%s: %s", file, disk.Reason(err))
 	}
+	b, encoding := textfile.Decode(raw)
 	if !utf8.Valid(b) {
 		return "", "", false, fmt.Errorf("%s is not UTF-8", file)
 	}
 	lines, err := javaprops.ParseText(string(b))
-	if err != nil {
+	if err := cmp.Or(err, javaprops.CheckKeys(lines, encoding)); err != nil {
 		return "", "", false, fmt.Errorf("%s %w", file, err)
 	}
 	for _, line := range lines {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"kstorage/internal/config/javaprops"
 )
 
 // voterSettings decide the id, the directory and the endpoints of a voter.
@@ -18,8 +20,8 @@ var voterSettings = []string{
 // would start. The result has only the node's id, roles and directories, and AdvertisedControllerListeners.
 func ParseVoter(in Input, env func(string) (string, bool)) (*Config, error) {
 	in.Lenient = true
-	return parseDecoded(in, func(text []byte) (*Config, error) {
-		whole, err := loadText(in, text, env)
+	return parseDecoded(in, func(lines []javaprops.Property) (*Config, error) {
+		whole, err := loadLines(in, lines, env)
 		if err != nil {
 			return nil, err
 		}
