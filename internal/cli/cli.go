@@ -14,6 +14,7 @@
 package cli
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -123,11 +124,7 @@ func (s *Session) Run(g *Grammar, argv []string) int {
 		s.JSON = false
 		err = s.Result(nil, g.help(s.Topic(), s.renamed))
 	default:
-		s.warnOfSistersDryRun(g)
-		if changed := s.changedWord(); changed != nil {
-			s.Warn(changed.What + "; " + changed.Fix)
-		}
-		err = g.App.Run(append([]string{g.App.Name}, s.Argv...))
+		err = s.runCommand(g)
 	}
 	if err == nil {
 		return 0
@@ -136,4 +133,15 @@ func (s *Session) Run(g *Grammar, argv []string) int {
 		return s.Fail(swallowed)
 	}
 	return s.Fail(err)
+}
+
+// runCommand runs a call that the parser has accepted, unless it would do something else than its user has meant.
+func (s *Session) runCommand(g *Grammar) error {
+	if slip := cmp.Or(s.findInWords(s.lostHyphen), s.checkSistersDryRun(g)); slip != nil {
+		return slip
+	}
+	if changed := s.changedWord(); changed != nil {
+		s.Warn(changed.What + "; " + changed.Fix)
+	}
+	return g.App.Run(append([]string{g.App.Name}, s.Argv...))
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 )
 
@@ -37,18 +38,22 @@ func (g *Grammar) homesOf(word string) (fixes []string) {
 	return fixes
 }
 
-// warnOfSistersDryRun warns a user who has set the variable of the other program, and may expect that nothing changes.
-// The sister's other variables get no warning, because a machine that has both programs sets them on purpose.
-func (s *Session) warnOfSistersDryRun(g *Grammar) {
+// checkSistersDryRun refuses a change if only the variable of the other program asks for a dry run, because its user
+// may expect that nothing changes. A machine that has both programs sets the sister's other variables on purpose.
+func (s *Session) checkSistersDryRun(g *Grammar) *problem.Problem {
 	own := g.Variable(s.Command, DryRun)
 	hasDryRun := slices.ContainsFunc(table(g.Lookup(s.Topic()).Flags), func(o option) bool { return o.long == DryRun })
 	if own == "" || !hasDryRun || s.From[DryRun] != "" {
-		return
+		return nil
 	}
 	theirs := variableName(sisterOf[g.App.Name].name, DryRun)
-	value, _ := s.Env(theirs)
-	if on, _ := strconv.ParseBool(value); on {
-		s.Warn(fmt.Sprintf("the variable %s has no effect on %s, so this is no dry run; for one, set %s or pass --%s",
-			theirs, s.Program, own, DryRun))
+	ownValue, _ := s.Env(own)
+	theirValue, _ := s.Env(theirs)
+	if on, _ := strconv.ParseBool(theirValue); !on || ownValue != "" {
+		return nil
+	}
+	return &problem.Problem{
+		What: fmt.Sprintf("the variable %s asks for a dry run, but %s reads %s", theirs, s.Program, own),
+		Fix:  fmt.Sprintf("for a dry run, pass --%s\nto make the change, set %s=false, or unset %s", DryRun, own, theirs),
 	}
 }
