@@ -16,8 +16,11 @@ import (
 type Backup struct{ storedlog.Snapshot }
 
 // Write writes the backup with mode 0600. It replaces the file at path only when the new one is durable and has been
-// read back.
+// read back. It returns an *OccupiedError for a file that is not a backup of the same cluster.
 func (b *Backup) Write(fsys disk.FS, path string, now time.Time) error {
+	if err := b.checkReplaces(fsys, path); err != nil {
+		return err
+	}
 	temp := disk.Join(disk.Parent(path), ".kstorage-"+rand.Text()+".tmp") // two runs may overlap
 	err := disk.Temp(fsys, temp, 0o600, func(w io.Writer) error { return b.Stream(w, now) })
 	if err != nil {

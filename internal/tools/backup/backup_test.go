@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"errors"
 	"syscall"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/features"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
@@ -75,6 +77,40 @@ func TestWriteIsAtomic(t *testing.T) {
 					t.Fatalf("step %d, seed %d: %d topics, %+v", step, seed, topics, b.Header)
 				}
 			}
+		}
+	}
+}
+
+func TestWriteReplacesOnlyWhatIsWorthless(t *testing.T) {
+	b := backupAt(t, 2)
+	var own, foreign bytes.Buffer
+	must(t, b.Stream(&own, time.Time{}))
+	other := backupAt(t, 2)
+	other.Header.ClusterID = "other"
+	must(t, other.Stream(&foreign, time.Time{}))
+	zeros := string(make([]byte, 5000))
+	isReplaced := map[string]bool{
+		zeros:                              true,
+		zeros + "a disk image":             false,
+		"x\n":                              false,
+		"a longer line of text\n":          false,
+		foreign.String():                   false,
+		foreign.String()[:foreign.Len()-1]: false, // dump can still read it
+	}
+	for size := range own.Len() + 1 {
+		isReplaced[own.String()[:size]] = true
+	}
+	for content, want := range isReplaced {
+		d := crashdisk.New()
+		must(t, disk.TempBytes(d, "/backup", 0o600, []byte(content)))
+		err := b.Write(d, "/backup", time.Time{})
+		_, isRefused := errors.AsType[*OccupiedError](err)
+		now, _ := d.ReadFile("/backup")
+		if want && !bytes.Equal(now, own.Bytes()) {
+			t.Errorf("%.40q, %d bytes, was not replaced: %v", content, len(content), err)
+		}
+		if !want && (!isRefused || string(now) != content) {
+			t.Errorf("%.40q, %d bytes, was not kept: %v", content, len(content), err)
 		}
 	}
 }

@@ -2,12 +2,18 @@ package backup
 
 import (
 	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
 	"os"
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/storedlog"
 )
 
@@ -19,7 +25,56 @@ func CheckPath(path string) error {
 	if path == "" || isSpecial {
 		return errors.New("not a regular file")
 	}
-	return disk.OS.Access(disk.Parent(path))
+	if err := disk.OS.Access(disk.Parent(path)); err != nil {
+		return err
+	}
+	_, err = clusterOf(disk.OS, path)
+	return err
+}
+
+// OccupiedError reports a file that a backup must not replace, because it may be the only copy of something else.
+type OccupiedError struct{ Reason string }
+
+func (e *OccupiedError) Error() string { return e.Reason }
+
+// checkReplaces returns an *OccupiedError unless the file at path has nothing, or a backup of the same cluster.
+func (b *Backup) checkReplaces(fsys disk.FS, path string) error {
+	old, err := clusterOf(fsys, path)
+	if old != "" && old != b.Header.ClusterID {
+		return &OccupiedError{fmt.Sprintf("the file is a backup of cluster %s, but this cluster is %s",
+			old, b.Header.ClusterID)}
+	}
+	return err
+}
+
+// clusterOf returns the cluster id in the header of the backup at path, or "" if there is nothing to lose. The error is
+// an *OccupiedError.
+func clusterOf(fsys disk.FS, path string) (string, error) {
+	f, err := fsys.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	if err != nil {
+		return "", &OccupiedError{"cannot read what the file has now: " + disk.Reason(err)}
+	}
+	defer f.Close()
+	if endsInHeader(f) {
+		return "", nil
+	}
+	in, err := snapshot.NewReader(io.NewSectionReader(f, 0, math.MaxInt64), path)
+	if err != nil || in.Header.ClusterID == "" {
+		return "", &OccupiedError{"the file exists, and does not begin as a backup does"}
+	}
+	return in.Header.ClusterID, nil
+}
+
+// endsInHeader reports whether a file is empty, has only zeros, or is a backup that is torn within its first batch.
+func endsInHeader(f io.ReaderAt) bool {
+	var baseOffset [8]byte
+	f.ReadAt(baseOffset[:], 0) // the file may be shorter, and the reader below meets any other error too
+	_, err := record.NewBatchReader(io.NewSectionReader(f, 0, math.MaxInt64)).Next()
+	corrupt, isCorrupt := errors.AsType[*record.CorruptError](err)
+	return err == io.EOF || (isCorrupt && corrupt.Cut && baseOffset == [8]byte{})
 }
 
 // Unrestorable explains an error of storedlog.ReadBackup. b is what that has returned beside the error.
