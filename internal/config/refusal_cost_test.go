@@ -70,7 +70,7 @@ func TestFurtherProblemCostsTheSameInALargeFile(t *testing.T) {
 				}
 			})
 		}
-		if each := (allocations(400) - allocations(200)) / 200; each > 150 {
+		if each := (allocations(2*maxProblems) - allocations(maxProblems+1)) / maxProblems; each > 150 {
 			t.Errorf("%s: each further problem allocates %.0f times", name, each)
 		}
 	}

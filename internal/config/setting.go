@@ -250,6 +250,7 @@ func (s *setting) checkList(rule string, nonEmpty bool, v *value) *refusal {
 				cmp.Or(rule, "any non-empty value"))}
 	}
 	v.list = nil
+	occurrences := map[string]int{}
 	for _, entry := range entries {
 		if entry == "" {
 			sentence := fmt.Sprintf("Configuration '%s' values must not be empty.", s.name)
@@ -259,10 +260,11 @@ func (s *setting) checkList(rule string, nonEmpty bool, v *value) *refusal {
 		if r := s.checkChoice(rule, entry); r != nil {
 			return r
 		}
-		switch {
-		case !slices.Contains(v.list, entry):
+		occurrences[entry]++
+		switch occurrences[entry] {
+		case 1:
 			v.list = append(v.list, entry)
-		case !slices.Contains(v.duplicates, entry):
+		case 2:
 			v.duplicates = append(v.duplicates, entry)
 		}
 	}

@@ -83,7 +83,13 @@ func (l *loader) fixTypo(names ...string) string {
 	return ""
 }
 
-func (l *loader) warning(key, text string) { l.warnings = append(l.warnings, l.newWarning(key, text)) }
+func (l *loader) warning(key, text string) {
+	if len(l.warnings) < maxProblems {
+		l.warnings = append(l.warnings, l.newWarning(key, text))
+	} else if len(l.warnings) == maxProblems {
+		l.warnings = append(l.warnings, finding[string]{0, fmt.Sprintf("%s has more than %d warnings", l.File, maxProblems)})
+	}
+}
 
 // newWarning returns a warning about a setting, which begins with its place.
 func (c *Config) newWarning(key, text string) finding[string] {
