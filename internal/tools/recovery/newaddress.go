@@ -146,6 +146,9 @@ func (s *Survey) unlistedSteps(p peer, o Options, cluster shell.Target) (steps [
 	switch {
 	case s.hasDisk(p, o):
 		steps = append(steps, Step{NodeID: p.nodeID, Text: checkList + " " + copySnapshotText(p, o)})
+	case s.wasCopied(p, o): // the node is declared lost, but the next step keeps a log that is intact
+		const condition = " Skip the rest of this step unless its log is intact. "
+		steps = append(steps, Step{NodeID: p.nodeID, Text: checkList + condition + copySnapshotText(p, o)})
 	case s.addressKind(o) == newAddress: // a log that was not passed may have newer records, so no step replaces it
 		const page = ` If it later finds no leader on its old log, see "After the recovery" in docs/disaster-recovery.md.`
 		steps = append(steps, Step{NodeID: p.nodeID, Text: checkList + page})

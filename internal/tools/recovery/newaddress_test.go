@@ -113,6 +113,17 @@ func TestStepsForTheAddress(t *testing.T) {
 	}
 }
 
+// A node that has lost its partitions may have kept its log, and then still needs the snapshot.
+func TestLostVoterWithACopyAtANewAddress(t *testing.T) {
+	h := bootstrapped(t).voters(voterAt("c1"), voterWith(2), voterWith(3)).controller(1)
+	o := optionsAt(t, "new1")
+	o.LostDisks = []int32{2}
+	o.Stopped = []int32{3}
+	steps := recoverTwice(t, h, o, "", 2, 4, 5)
+	requireSteps(t, steps, `On node 2, .*unless its log is intact.*\.checkpoint file`, "Give node 2 .*format --auto")
+	forbidSteps(t, steps, "old disk")
+}
+
 // Node 1 has led for a moment, and has stored its new address only in its own log.
 func TestEachVotersLogCounts(t *testing.T) {
 	atLocalhost := func(id int) raft.Voter {

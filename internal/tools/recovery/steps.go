@@ -267,12 +267,17 @@ func (o Options) argumentsOf(p peer) shell.Target {
 	return o.Arguments
 }
 
-// hasDisk reports whether a controller still has its log: this run or the first one has a copy, and no empty node has
-// replaced it.
+// hasDisk reports whether a controller still has its log. A copy may be older than the loss that the operator declares.
 func (s *Survey) hasDisk(p peer, o Options) bool {
+	return s.wasCopied(p, o) && !o.declaresLost(p.nodeID)
+}
+
+// wasCopied reports whether this run or the first one has a copy of a controller's log, and no empty node has replaced
+// that controller.
+func (s *Survey) wasCopied(p peer, o Options) bool {
 	earlier, _ := o.earlier.Get()
-	wasCopied := slices.Contains(earlier.WithDisk, p.nodeID) && !o.declaresLost(p.nodeID)
-	return (wasCopied || slices.ContainsFunc(s.Copies, p.hasLogIn)) && !p.waitsEmpty(o.Attempts)
+	hasCopy := slices.Contains(earlier.WithDisk, p.nodeID) || slices.ContainsFunc(s.Copies, p.hasLogIn)
+	return hasCopy && !p.waitsEmpty(o.Attempts)
 }
 
 func (p peer) hasLogIn(c *storedlog.Copy) bool {

@@ -19,7 +19,7 @@ const summaryName = "recovery.json"
 type summary struct {
 	Voters   []storedlog.Voter `json:"voters"`   // the other ones of the old quorum
 	Behind   []int32           `json:"behind"`   // the brokers that must restart
-	WithDisk []int32           `json:"withDisk"` // the voters that have their logs
+	WithDisk []int32           `json:"withDisk"` // the voters whose logs were copied
 	Lost     []int32           `json:"lost"`     // only for a warning: the operator may have found a disk since
 
 	// Running has the brokers that have called, and need not stop. It is nil in the file of an older release.
@@ -37,7 +37,7 @@ func (s *Survey) summarize(o Options) summary {
 	}
 	for _, p := range s.formerVoters(o) {
 		m.Voters = append(m.Voters, storedlog.Voter{NodeID: p.nodeID, Addresses: p.addresses})
-		if s.hasDisk(p, o) {
+		if s.wasCopied(p, o) {
 			m.WithDisk = append(m.WithDisk, p.nodeID)
 		}
 	}
