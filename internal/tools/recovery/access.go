@@ -23,6 +23,9 @@ const fixUser = "run the command as root, or as the user of the node"
 // keepGroup is the group id with which chown changes nothing.
 const keepGroup = -1
 
+// ofOthers are the permissions of users who neither own a file nor are in its group.
+const ofOthers = 0o007
+
 // permissions are the owner, the group and the mode of a file.
 type permissions struct {
 	uid, gid int
@@ -66,7 +69,7 @@ func readAccess(metadataDir string) (access, error) {
 }
 
 // emptyAccess returns the permissions for a node without files. dir is its own directory, or the nearest one above.
-// The snapshot has credentials, so it is opened only to those who may write to dir: no other user can be the node.
+// The files are opened only to those who may write to dir: no other user can be the node.
 func emptyAccess(dir fs.FileInfo, isOwn bool) access {
 	p := permissionsOf(dir)
 	p.isLeast = true
@@ -118,7 +121,7 @@ func newestFile(metadataDir string) (newest fs.FileInfo) {
 // warnings says if the node can use the new files only through their group.
 func (a access) warnings() []string {
 	user := os.Geteuid()
-	if user == 0 || user == a.file.uid || a.file.mode&0o004 != 0 {
+	if user == 0 || user == a.file.uid {
 		return nil
 	}
 	return []string{fmt.Sprintf("the new files belong to user id %d, but the old ones to user id %d. "+
@@ -146,7 +149,11 @@ func (f accessFS) Create(name string, perm fs.FileMode) (disk.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := f.access.file.applyTo(name); err != nil {
+	wanted := f.access.file
+	if perm&ofOthers == 0 { // the file has secrets, even if the node's older files are open to all
+		wanted.mode &^= ofOthers
+	}
+	if err := wanted.applyTo(name); err != nil {
 		return nil, errors.Join(err, file.Close(), f.Remove(name))
 	}
 	return file, nil

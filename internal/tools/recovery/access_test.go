@@ -20,7 +20,8 @@ func TestSnapshotIsOpenToTheNode(t *testing.T) {
 	}{
 		"the log is open to a group":        {checkpoint.MetadataDir + "/00000000000000000000.log", 0o660, 0o660},
 		"a group can write to the volume":   {"", 0o770, 0o660},
-		"all users can write to the volume": {"", 0o777, 0o664},
+		"all users can write to the volume": {"", 0o777, 0o660},
+		"the log is open to all users":      {checkpoint.MetadataDir + "/00000000000000000000.log", 0o644, 0o640},
 		"others can only read the volume":   {"", 0o755, 0o600},
 	} {
 		inNetwork(t, func(t *testing.T, n *network) {

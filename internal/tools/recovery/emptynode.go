@@ -117,7 +117,7 @@ func (n *emptyNode) leftovers(fsys disk.FS) (snapshots []string, err error) {
 	return snapshots, nil
 }
 
-// ownerWarnings warns of the directories that the recovery creates for root. It cannot know the user of the service,
+// ownerWarnings warns of what the recovery creates for root alone. It cannot know the user of the service,
 // unless that user owns the metadata directory or its parent.
 func (n *emptyNode) ownerWarnings() (texts []string) {
 	a, err := readAccess(n.dirs.MetadataDir)
@@ -125,10 +125,15 @@ func (n *emptyNode) ownerWarnings() (texts []string) {
 		return nil
 	}
 	for _, f := range n.files {
-		if _, err := os.Stat(f.Dir); errors.Is(err, fs.ErrNotExist) {
-			texts = append(texts, fmt.Sprintf("the recovery creates %s for root. If the node runs as another user, "+
-				"run this after the recovery: %v", f.Dir, logdir.ChownNewFiles(disk.OS, "USER:", f.Dir)))
+		created := f.Dir
+		info, err := os.Stat(f.Dir)
+		if err == nil && f.Dir == n.dirs.MetadataDir && info.Mode()&0o002 != 0 { // any user can be the node
+			created = "a snapshot in " + f.Dir
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			continue
 		}
+		texts = append(texts, fmt.Sprintf("the recovery creates %s for root. If the node runs as another user, "+
+			"run this after the recovery: %v", created, logdir.ChownNewFiles(disk.OS, "USER:", f.Dir)))
 	}
 	return texts
 }

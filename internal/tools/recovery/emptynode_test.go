@@ -249,6 +249,10 @@ func TestWarnsOfDirectoryForRoot(t *testing.T) {
 		if got := warnings(); got != "" {
 			t.Errorf("with the directory: %q", got)
 		}
+		must(t, os.Chmod(dir, 0o777))
+		if got := warnings(); !strings.Contains(got, "creates a snapshot in "+dir+" for root") {
+			t.Errorf("with a directory for all users: %q", got)
+		}
 		must(t, os.Remove(dir))
 		c.ClusterID = clusterID
 		if got := warnings(); !strings.HasSuffix(got, want) {
