@@ -387,14 +387,12 @@ func (o outcome) badStderr(c goldenCase) string {
 	return ""
 }
 
-// wantedTree returns the recorded tree, in which other users may not read a bootstrap.checkpoint that the tool writes.
+// wantedTree returns the recorded tree, except that other users may not read a bootstrap.checkpoint with credentials.
 func (c goldenCase) wantedTree() []string {
 	lines := c.lines("tree")
+	addsUsers := bytes.Contains(c.files["cmd"], []byte("SCRAM-"))
 	for i, line := range lines {
-		name := line[strings.LastIndexByte(line, ' ')+1:]
-		before := c.files["pre/"+name+".hex"]
-		isKept := before != nil && bytes.Equal(before, c.files["post/"+name+".hex"])
-		if filepath.Base(name) == "bootstrap.checkpoint" && !isKept {
+		if addsUsers && strings.HasSuffix(line, "/bootstrap.checkpoint") {
 			lines[i] = strings.Replace(line, "-0644 ", "-0640 ", 1)
 		}
 	}
