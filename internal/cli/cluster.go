@@ -202,6 +202,9 @@ func (s *Session) nodeOptions(o *ClusterOptions, version string, conf *config.Co
 	if o.ForServer {
 		options.Server = &client.ServerRoute{Config: conf}
 	}
+	if conf.IsController && len(conf.QuorumVoters) == 0 {
+		options.WithoutVoterList = &conf.NodeID
+	}
 	s.connection = slices.Concat(conf.Arguments, arguments(addresses, o.CommandConfig))
 	if !o.CommandConfig.IsSet() {
 		options.Settings.Security, securityErr = remote.NodeSecurity(conf)

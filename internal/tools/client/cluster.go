@@ -25,6 +25,10 @@ type Options struct {
 	OnWait           func(text string) // is called, from several goroutines, with what the client waits for
 	OnProgress       func(text string) // shows how far a long read of the metadata is, and "" erases that; may be nil
 
+	// WithoutVoterList is the node id in the user's configuration, if that is of a controller, and lacks
+	// controller.quorum.voters.
+	WithoutVoterList *int32
+
 	// WaitsAsKafka waits all of Settings.Timeout for a cluster that starts, as Kafka's tools do. Unlike FullTimeout, it
 	// does not wait for a name to resolve, and gives a login no further attempt.
 	WaitsAsKafka bool

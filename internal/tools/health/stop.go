@@ -17,6 +17,8 @@ type StopRequest struct {
 	NodeID        int32
 	MinISR        int  // min.insync.replicas in the files of the brokers, or NotSet
 	AllowDowntime bool // a quorum of one or two voters may have no leader while the node is down
+
+	WithoutVoterList *int32 // a controller whose file is known to lack controller.quorum.voters
 }
 
 // Stop says whether a node can stop.
@@ -26,6 +28,7 @@ type Stop struct {
 	Reason  string `json:"reason"`
 
 	NeedsMoreVoters bool     `json:"-"` // waiting does not help, unless another controller becomes a voter
+	NeedsRepair     bool     `json:"-"` // waiting does not help, because the command has read a wrong file
 	Warnings        []string `json:"-"`
 }
 
@@ -39,6 +42,11 @@ func CanStop(v *View, r StopRequest) (*Stop, error) {
 	}
 	if p := v.distrustLeader(); p != nil {
 		s.Reason = p.What
+		return s, nil
+	}
+	if why := v.droppedVoterList(r.WithoutVoterList); why != "" {
+		s.Reason = why
+		s.NeedsRepair = true
 		return s, nil
 	}
 	n := v.Nodes[r.NodeID]
