@@ -20,7 +20,9 @@ func TestEndOfRoll(t *testing.T) {
 	t.Run("minimum", rollAndKeepMinimum)
 	t.Run("missed standbys", func(t *testing.T) {
 		sweep.Only(t)
-		upgradeWithOldStandbys(t)
+		for _, levels := range []string{"--release-version 4.4", "--metadata 4.4"} {
+			t.Run(levels, func(t *testing.T) { upgradeWithOldStandbys(t, levels) })
+		}
 	})
 	t.Run("dynamic", func(t *testing.T) {
 		sweep.Only(t)
@@ -78,18 +80,11 @@ func rollAndKeepMinimum(t *testing.T) {
 	runThrough(t, c.admin, "kfeatures upgrade --latest --at-least 4.4 --wait").require(t, 0, "Reported by every broker")
 	runThrough(t, c.admin, "kfeatures describe").require(t, 0, `kraft.version .*FinalizedVersionLevel: 0 `)
 	c.shows(t, " min.insync.replicas=2 ", true, configTool, ofBroker)
-
-	// Kafka's command lowers the minimum. The check and the repair are those of docs/upgrade.md.
-	runThrough(t, c.admin, "kfeatures upgrade --release-version 4.4 --wait").require(t, 0, "WARNING: .*acks=all")
-	c.shows(t, " min.insync.replicas=1 ", true, configTool, ofBroker)
-	c.shows(t, " min.insync.replicas=1 ", true, configTool, "--describe --entity-type brokers --entity-default")
-	c.tool(t, configTool, "--alter --entity-type brokers --entity-default --add-config min.insync.replicas=2")
-	c.shows(t, " min.insync.replicas=2 ", true, configTool, ofBroker)
 }
 
 // upgradeWithOldStandbys has a cluster at the level 3.6, where controllers do not register. The roll has missed the
 // two standby controllers, which would exit at the level 4.4.
-func upgradeWithOldStandbys(t *testing.T) {
+func upgradeWithOldStandbys(t *testing.T, levels string) {
 	oldKafka := engineOf(t, kafkajars.Patch("4.1"))
 	newKafka := engineOf(t, kafkajars.Patch("4.4"))
 	dir := t.TempDir()
@@ -102,8 +97,7 @@ func upgradeWithOldStandbys(t *testing.T) {
 	for _, n := range voters {
 		oldKafka.format(t, n.write(t, staticVoters(voters...)), "-r", "3.6")
 	}
-	oldKafka.start(t, voters[1])
-	oldKafka.start(t, voters[2])
+	standbys := []*server{oldKafka.start(t, voters[1]), oldKafka.start(t, voters[2])}
 	startAll(t, newKafka, voters[0])
 	broker := []string{"--bootstrap-server", voters[0].brokerAddress()}
 	check := func(way []string, command string, exit int, pattern string) {
@@ -113,16 +107,22 @@ func upgradeWithOldStandbys(t *testing.T) {
 		r.require(t, exit, pattern)
 	}
 	const atLeast = "kfeatures upgrade --latest --at-least 4.4 --wait --timeout "
-	const warning = `WARNING: cannot check the release of voters 2,3`
 	check(broker, "kstorage status --partitions --wait --timeout 5m", 0, "Healthy")
-	check(broker, "kfeatures upgrade --release-version 4.4 --dry-run --timeout 2m", 0, warning)
-	check(broker, "kfeatures upgrade --feature metadata.version=33 --dry-run", 0, warning)
 	check([]string{"--config", voters[0].config}, atLeast+"10s", 1, "ask a broker with --bootstrap-server")
-	check(broker, atLeast+"30m", 1,
-		`(?s)stays at 3\.6-IV2.*voter 2 is not known.*--bootstrap-server \S+ upgrade --latest\n`)
-	check(broker, "kfeatures upgrade --latest", 0, "metadata.version was upgraded to 21")
-	check(controllerAdmin(voters...), atLeast+"30m", 1, `(?s)stays at 3\.9-IV0.*node [23] does not support`)
+	check(broker, "kfeatures upgrade --release-version 4.4 --dry-run --timeout 2m", 0, "the voters are not checked yet")
+	check(broker, "kfeatures describe", 0, `FinalizedVersionLevel: 3\.6-IV2`)
+	check(broker, "kfeatures upgrade "+levels, 1, `first gone to metadata.version=15 \(3\.7-IV0\)`)
+	check(broker, "kfeatures upgrade "+levels, 1, `(?s)Controller [23] (only|does not) support.*run: kfeatures .* plan`)
+	check(controllerAdmin(voters...), atLeast+"30m", 1, `(?s)stays at 3\.7-IV0.*node [23] does not support`)
+	check(broker, "kfeatures upgrade --latest", 0, "metadata.version was upgraded to 27")
 	check(controllerAdmin(voters...), "kstorage status --voters 3 --wait", 0, "Healthy")
+
+	stopServers(t, standbys...)
+	startAll(t, newKafka, voters[1:]...)
+	upgraded := runThrough(t, broker, guideLine)
+	if upgraded.exit != 0 || strings.Contains(upgraded.stdout, "left out") {
+		t.Errorf("after the roll: %v", upgraded)
+	}
 }
 
 // rollAndUpgrade restarts three combined nodes of Kafka 4.1. It upgrades the levels without a wait for the last node,

@@ -110,10 +110,10 @@ func TestPlanSecured(t *testing.T) {
 	admin.shows(t, "permissionType=DENY", true, aclTool, "--list")
 	run(alice, "kstorage status --can-stop 4").require(t, 1, `(?s)cannot stop.*may not describe "ord\*"`)
 
-	run(admin.admin, "kfeatures plan").require(t, 0, `left out, because it may weaken acks=all`)
+	run(admin.admin, "kfeatures plan").require(t, 0, `left out: it may weaken acks=all`)
 	run(toController, "kfeatures upgrade --release-version 4.4 --dry-run").require(t, 0, `broker 4 falls from 2 to 1`)
 	run(toController, "kfeatures upgrade --latest --wait").
-		require(t, 0, `(?s)left out, because it weakens acks=all.*--entity-default --add-config min.insync.replicas=2,`)
+		require(t, 0, `(?s)left out: it weakens acks=all.*--entity-default --add-config min.insync.replicas=2,`)
 	admin.tool(t, configTool, "--alter --entity-type brokers --entity-default --add-config min.insync.replicas=2")
 	if r := run(toController, "kfeatures upgrade --feature eligible.leader.replicas.version=1"); r.exit != 0 ||
 		strings.Contains(r.stderr, "WARNING") {

@@ -160,7 +160,7 @@ func TestVotersThatShareAnAddressStayStatic(t *testing.T) {
 				run("downgrade --feature kraft.version=1").require(t, 1)
 				run("plan --release-version 4.1").require(t, 0, "kraft.version=1 is left out: "+c.conflict)
 				run("upgrade --release-version 4.1").require(t, 0, "metadata.version was upgraded",
-					"kraft.version=1 is left out. The quorum stays static: "+c.conflict)
+					"kraft.version=1 is left out: "+c.conflict)
 				run("upgrade --latest --at-least 4.4").require(t, 0, "metadata.version was upgraded")
 				q.requireKRaftVersion(c.entries, 0)
 
@@ -192,7 +192,11 @@ func TestVotersWithTheirOwnAddressesBecomeDynamic(t *testing.T) {
 				q.startAll()
 				q.requireStatus(c.entries, true, "")
 				run := func(command string) outcome { return q.voters[0].kfeatures(c.entries, command) }
-				run("plan --release-version 4.4").require(t, 0, stepWarning+c.warning+"\n")
+				ofRelease := stepWarning + "\n"
+				if c.warning != "" { // a broker on another machine would lose the voters
+					ofRelease = "kraft.version would be left out"
+				}
+				run("plan --release-version 4.4").require(t, 0, ofRelease)
 				run(makeDynamic).require(t, 0, stepWarning+c.warning+"\n")
 				q.requireKRaftVersion(c.entries, 1)
 				q.requireStatus(c.entries, true, "")

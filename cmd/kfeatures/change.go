@@ -33,7 +33,7 @@ type changeOptions struct {
 func (s *session) levelFlags(o *changeOptions, verb string) []urfave.Flag {
 	return []urfave.Flag{
 		s.Text(&o.releaseVersion, urfave.StringFlag{Name: cli.ReleaseVersion,
-			Usage: cli.Summary("Use this release's levels. Try --dry-run first.") +
+			Usage: cli.Summary("Use the levels of this release.") +
 				"Use the feature levels of this `RELEASE` or metadata.version. The command version-mapping " +
 				"shows them."}),
 		s.List(&o.features, urfave.StringSliceFlag{Name: cli.Feature,

@@ -278,13 +278,22 @@ func newPlayer(t *testing.T, c goldenCase, network *nodetest.Network) *player {
 	// It also asks for the voters, to see whether the quorum is static, and for min.insync.replicas.
 	for port := range p.responses {
 		p.responses[port][kmsg.DescribeQuorum.Int16()] = onlyVoter(uuid.UUID{1})
-		p.responses[port][kmsg.DescribeConfigs.Int16()] = kmsg.NewPtrDescribeConfigsResponse()
+		p.responses[port][kmsg.DescribeConfigs.Int16()] = defaultMinimum()
 		p.responses[port][kmsg.Fetch.Int16()] = &kmsg.FetchResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code}
 	}
 	if len(readFrames(t, c.name)) == 0 {
 		p.compose(t)
 	}
 	return p
+}
+
+// defaultMinimum describes a node whose file has no min.insync.replicas, like those of the recordings.
+func defaultMinimum() *kmsg.DescribeConfigsResponse {
+	return &kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{{
+		Configs: []kmsg.DescribeConfigsResponseResourceConfig{
+			{Name: "min.insync.replicas", Value: new("1"), Source: kmsg.ConfigSourceDefaultConfig},
+		},
+	}}}
 }
 
 // onlyVoter describes a quorum of node 1. The directory id is zero for a static one.

@@ -136,8 +136,21 @@ func (v *realVoter) local(address string) string {
 }
 
 func (v *realVoter) listen(address string) (net.Listener, error) {
-	return v.quorum.network.Listen(v.local(address))
+	l, err := v.quorum.network.Listen(v.local(address))
+	return ipListener{l}, err
 }
+
+// ipListener gives each client an IP address, without which a broker cannot forward its requests.
+type ipListener struct{ net.Listener }
+
+type ipConn struct{ net.Conn }
+
+func (l ipListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return ipConn{conn}, err
+}
+
+func (ipConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)} }
 
 func (v *realVoter) dial(ctx context.Context, address string) (net.Conn, error) {
 	conn, err := v.quorum.network.Dial(ctx, v.local(address))

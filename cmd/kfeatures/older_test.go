@@ -59,7 +59,7 @@ func TestOlderReleases(t *testing.T) {
 		has, lacks       string
 	}{
 		{kafka39, "describe", 0, "SupportedMinVersion: 3.0-IV1 ", "UNKNOWN"},
-		{kafka40, "upgrade --release-version 4.0 --wait", 0, "WARNING: kraft.version=1 is left out", "kraft.version was"},
+		{kafka40, "upgrade --release-version 4.0 --wait", 0, "kraft.version was left out", "kraft.version was up"},
 		{kafka40, "upgrade --feature kraft.version=1", 1, "The quorum stays static", "kraft.version was"},
 		{kafka40, "downgrade --release-version 4.0", 0, "replicas.version was downgraded to 0", "share.version"},
 		{kafka40, "downgrade --feature share.version=0", 1, "Could not downgrade share.version", "was downgraded"},

@@ -34,7 +34,7 @@ func (s *session) planCommand(cluster *cli.ClusterOptions) *urfave.Command {
 			s.TimeoutFlag(cluster),
 		},
 		Description: `The command prints the newest release that each node supports, the present and the new
-levels, what blocks the upgrade and how to fix that, and the command to run. It changes nothing. The exit code
+levels, what blocks the upgrade or is left out of it, how to fix that, and the command to run. It changes nothing. The exit code
 is 0 if it could make a plan, even if the upgrade is blocked.
 
 Through a controller, the command reads the registrations of all nodes from the metadata log, which needs the
@@ -75,6 +75,8 @@ func (s *session) plan(ctx context.Context, o *planOptions) error {
 	}
 	s.WarnAll(v.Unseen)
 	s.WarnAll(plan.Warnings)
+	s.WarnAll(v.RegistrationWarnings(plan.Levels))
+	s.warnOfLeftOut(plan.LeftOut)
 	if client.ExcludesKafka(plan.Levels) && !client.ExcludesKafka(v.Levels) {
 		s.Warn(s.kafkaCannotJoin(versionIn(plan.Levels)))
 	}
@@ -121,14 +123,17 @@ func (s *session) planText(plan *health.Plan, command string) string {
 	for _, p := range plan.Blockers {
 		fmt.Fprintf(&b, "\nBlocker: %s\n  fix: %s\n", s.Field(p.What), strings.ReplaceAll(p.Fix, "\n", "\n       "))
 	}
+	if len(plan.LeftOut) > 0 {
+		b.WriteString("\n" + leftOutText(plan.LeftOut, true))
+	}
 	switch {
 	case command != "":
 		fmt.Fprintf(&b, "\nTo upgrade to %s, run:\n  %s\n", plan.Release, command)
-	case len(plan.Blockers) == 0:
+	case len(plan.Blockers) == 0 && len(plan.LeftOut) == 0:
 		b.WriteString("\nThere is nothing to upgrade.\n")
 	}
-	for _, remark := range plan.Remarks {
-		fmt.Fprintf(&b, "\n%s\n", remark)
+	if plan.Remark != "" {
+		fmt.Fprintf(&b, "\n%s\n", plan.Remark)
 	}
 	if plan.Optional != "" {
 		fmt.Fprintf(&b, "\nAll nodes also support %s, which commits the cluster id, so that new nodes need no format.\n"+

@@ -15,8 +15,9 @@ import (
 
 // levelUpdate is a request for levels, with its outcome.
 type levelUpdate struct {
-	before []features.Level // what the cluster had; nil if it did not respond
-	wanted []features.Level
+	before  []features.Level // what the cluster had; nil if it did not respond
+	wanted  []features.Level
+	leftOut []health.LeftOut // of a release; they are not in wanted
 	client.Outcome
 }
 
@@ -40,7 +41,8 @@ func (s *session) report(ctx context.Context, o *changeOptions, cluster *client.
 			failed++
 		}
 	}
-	document := s.updateDocument(o, wanted, refused)
+	out.WriteString(leftOutText(u.leftOut, o.dryRun.On))
+	document := s.updateDocument(o, wanted, refused, u.leftOut)
 	if failed > 0 {
 		total := &problem.Problem{
 			Verbatim: true,

@@ -6,6 +6,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/cli"
 	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
 )
 
 // outcomeLine is the result of a command for one feature. Scripts know the beginning of the line from Kafka's tool.
@@ -28,11 +29,12 @@ func outcomeLine(command string, l features.Level, dryRun bool, refused error) s
 // updateResult is the JSON document of upgrade, downgrade and disable.
 type updateResult struct {
 	cli.Document
-	Operation string          `json:"operation"`
-	DryRun    bool            `json:"dryRun"`
-	Features  []featureResult `json:"features"`
-	Nodes     []client.Node   `json:"reportedBy,omitempty"` // the nodes that were waited for
-	ClusterID string          `json:"clusterId,omitempty"`  // after an upgrade to 4.4-KIP1262
+	Operation string           `json:"operation"`
+	DryRun    bool             `json:"dryRun"`
+	Features  []featureResult  `json:"features"`
+	LeftOut   []health.LeftOut `json:"leftOut,omitzero"`     // only for upgrade
+	Nodes     []client.Node    `json:"reportedBy,omitempty"` // the nodes that were waited for
+	ClusterID string           `json:"clusterId,omitempty"`  // after an upgrade to 4.4-KIP1262
 }
 
 type featureResult struct {
@@ -41,7 +43,9 @@ type featureResult struct {
 	Error string `json:"error,omitempty"`
 }
 
-func (s *session) updateDocument(o *changeOptions, wanted []features.Level, refused []error) updateResult {
+func (s *session) updateDocument(
+	o *changeOptions, wanted []features.Level, refused []error, leftOut []health.LeftOut,
+) updateResult {
 	rows := []featureResult{}
 	for i, l := range wanted {
 		r := featureResult{Name: l.Name, Level: l.Level}
@@ -50,7 +54,10 @@ func (s *session) updateDocument(o *changeOptions, wanted []features.Level, refu
 		}
 		rows = append(rows, r)
 	}
-	return updateResult{Operation: s.Command, DryRun: o.dryRun.On, Features: rows}
+	if s.Command == upgrade && leftOut == nil {
+		leftOut = []health.LeftOut{}
+	}
+	return updateResult{Operation: s.Command, DryRun: o.dryRun.On, Features: rows, LeftOut: leftOut}
 }
 
 // printUpdate prints the result, with all warnings so far.

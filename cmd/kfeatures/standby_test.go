@@ -179,7 +179,7 @@ func TestPlanOffersNoUpgradeThatTheClusterRefuses(t *testing.T) {
 func TestNamedUpgradeWarnsOfItsRisks(t *testing.T) {
 	for level, want := range map[string]string{
 		"eligible.leader.replicas.version=1": "may weaken acks=all",
-		"metadata.version=27":                "cannot check the release of voter 3",
+		"metadata.version=27":                "the voters are not checked yet",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := standbyOf41()

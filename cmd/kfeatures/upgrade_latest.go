@@ -23,6 +23,11 @@ func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster
 	if err != nil {
 		return err
 	}
+	if o.registersFirst(v, plan.Levels) {
+		return s.afterRegistration(ctx, o, cluster, v, plan.Levels, func() error {
+			return s.upgradeToLatest(ctx, o, cluster)
+		})
+	}
 	present := v.Level(features.MetadataVersionName)
 	if plan.FallsShort {
 		s.WarnAll(v.Unseen)
@@ -39,7 +44,7 @@ func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster
 		return s.reportUnchanged(ctx, o, cluster, plan, present)
 	}
 	sortLevels(plan.Levels)
-	return s.raise(ctx, o, cluster, v, plan.Levels)
+	return s.raise(ctx, o, cluster, v, levelUpdate{wanted: plan.Levels, leftOut: plan.LeftOut})
 }
 
 // parseMinimum returns the value of --at-least, or 0 without that option. It refuses the levels that --latest never
@@ -72,7 +77,8 @@ func staysText(present features.Level) string {
 func (s *session) reportUnchanged(
 	ctx context.Context, o *changeOptions, cluster *client.Cluster, plan *health.Plan, present features.Level,
 ) error {
-	document := s.updateDocument(o, nil, nil)
+	s.warnOfLeftOut(plan.LeftOut)
+	document := s.updateDocument(o, nil, nil, plan.LeftOut)
 	isBlocked := len(plan.Blockers) > 0
 	text := "There is nothing to upgrade: " + staysText(present) + ".\n"
 	if isBlocked {
@@ -81,6 +87,7 @@ func (s *session) reportUnchanged(
 	if isBlocked && o.atLeast.IsSet() {
 		text = "Only a newer release is blocked: " + staysText(present) + ".\n"
 	}
+	text += leftOutText(plan.LeftOut, o.dryRun.On)
 	if o.wait.On && o.atLeast.IsSet() {
 		// This run may repeat one that has raised the level, and whose wait has failed. It must not pass more easily.
 		if !s.JSON { // otherwise wait prints the document, with its result

@@ -1,9 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"math"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -20,7 +20,7 @@ import (
 )
 
 // takesStep reports whether an upgrade through a broker sends kraft.version, if voter 3 advertises a host.
-func takesStep(t *testing.T, host string, request health.StepRequest, wrap netfault.Wrap) (sent bool, o Outcome) {
+func takesStep(t *testing.T, host string, request health.UpgradeRequest, wrap netfault.Wrap) (sent bool, o Outcome) {
 	synctest.Test(t, func(t *testing.T) {
 		var updates atomic.Int32
 		m := newModel(t)
@@ -40,10 +40,10 @@ func takesStep(t *testing.T, host string, request health.StepRequest, wrap netfa
 
 func TestOneFaultDoesNotDecideTheStep(t *testing.T) {
 	tier.Long(t)
-	for _, request := range []health.StepRequest{health.WithRelease, health.ByName} {
+	for _, request := range []health.UpgradeRequest{health.WithRelease, health.ByName} {
 		netfault.Sweep(math.MaxInt, func(fault string, wrap netfault.Wrap) {
 			sent, outcome := takesStep(t, "localhost", request, wrap)
-			if sent || !slices.ContainsFunc(outcome.Refused, StaysStatic) {
+			if sent || HeldBack(cmp.Or(outcome.Refused...)) == "" {
 				t.Errorf("%s: sent is %t, with %+v; want that the quorum stays static", fault, sent, outcome)
 			}
 		})

@@ -146,9 +146,16 @@ func (s *surveyor) unseen(format string, args ...any) {
 	s.view.Unseen = append(s.view.Unseen, fmt.Sprintf(format, args...))
 }
 
+// newView returns a view that knows only how the user has named the cluster.
+func (c *Cluster) newView() *health.View {
+	o := &c.options
+	return &health.View{Connection: o.Connection, KafkaConnection: o.kafkaToolTarget(), ThroughController: o.Controllers}
+}
+
 // survey fills a new view.
 func (s *surveyor) survey(ctx context.Context, first *health.Quorum) error {
-	s.view = &health.View{Watch: health.NewWatch(first), Connection: s.cluster.options.Connection}
+	s.view = s.cluster.newView()
+	s.view.Watch = health.NewWatch(first)
 	s.addresses = map[int32][]Node{}
 	s.readTime = 0
 	s.sharesProtocol = false
@@ -228,6 +235,9 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 	}
 	if s.Upgrade && s.view.Node(q.LeaderID).Newest.IsUnknown() {
 		s.cluster.Features().askLeaderRelease(ctx, s.view)
+	}
+	if s.Upgrade && !s.cluster.options.Controllers && s.view.NeedsLeadersFile() {
+		s.addLeadersFile(ctx)
 	}
 	return nil
 }

@@ -5,13 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/hostport"
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/metadata"
-	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
@@ -77,34 +74,17 @@ func (c *Cluster) askAdvertised(
 	return advertised, nil
 }
 
-// askLeadersEntry is for the client of a broker. Its credentials are not meant for the controllers, so it asks without
-// TLS and SASL. A failure does not fail the attempt, because a secured listener or a firewall would fail each one. An
-// upgrade looks for its view, and again before it sends the level. Either look can hold the step back.
+// askLeadersEntry is for the client of a broker. An upgrade looks for its view, and again before it sends the level.
+// Either look can hold the step back.
 func (c *Cluster) askLeadersEntry(ctx context.Context, q *health.Quorum) evidence.Value[health.Advertised] {
-	unknown := evidence.Missing[health.Advertised]("a broker does not report the addresses of the controllers")
-	_, entries := q.Entries()
-	leader := nodeAt(entries[q.LeaderID])
-	if leader.Address == "" {
-		return unknown
+	advertised := evidence.Missing[health.Advertised]("a broker does not report the addresses of the controllers")
+	if _, entries := q.Entries(); entries != nil {
+		c.askLeaderUnsecured(ctx, q, func(_ context.Context, _ *remote.Client, leader Node) error {
+			advertised = evidence.Of(advertisedIn(leader, entries))
+			return nil
+		})
 	}
-	o := c.connections.remoteOptions()
-	o.Secure = nil
-	limit := min(probeTimeout, c.Remaining()/4)
-	ctx, cancel := context.WithTimeout(ctx, wire.DialTimeout+limit) // a firewall may hide all name servers too
-	defer cancel()
-	err := c.connections.afterLookup(ctx, leader.Address, limit, func(ctx context.Context) (err error) {
-		client := remote.NewClient(leader.Address, o)
-		defer client.Close()
-		leader.cluster, err = client.DescribeCluster(ctx, remote.Controller)
-		if err == nil && leader.cluster.ClusterID != q.ClusterID {
-			return kerr.InconsistentClusterID
-		}
-		return err
-	})
-	if err != nil {
-		return unknown
-	}
-	return evidence.Of(advertisedIn(leader, entries))
+	return advertised
 }
 
 // registeredAdvertised returns the addresses of the voters on a listener, from the metadata that the client has read.

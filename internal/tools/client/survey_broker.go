@@ -30,7 +30,7 @@ func (s *surveyor) throughBroker(ctx context.Context, asked Node) error {
 			s.view.Node(m.ID).Broker = evidence.Yes()
 		}
 		s.missMetadata("the broker at " + asked.Address + " is behind in the metadata log, and this client reaches none " +
-			"that has caught up: check the log of that broker, or pass --bootstrap-controller")
+			"that has caught up: check the log of that broker" + s.orAskController())
 		return nil
 	}
 	connection := s.cluster.connections.of(broker).Connection()
@@ -63,6 +63,11 @@ func (s *surveyor) throughBroker(ctx context.Context, asked Node) error {
 		s.missMetadata(topics.Reason())
 	}
 	return nil
+}
+
+// orAskController ends advice for a client of a broker.
+func (s *surveyor) orAskController() string {
+	return s.view.IfControllersServe(", or pass --bootstrap-controller")
 }
 
 // missMetadata records why the client cannot see the partitions or, if it does not need those, the registrations.
@@ -169,7 +174,8 @@ func (s *surveyor) addBrokers(ctx context.Context, broker Node) error {
 	}
 	s.view.HasFencedBrokers = evidence.Is(r.Version >= 2) // KIP-1073
 	if s.view.HasFencedBrokers.IsNo() && s.Registrations && s.Stopping == nil {
-		s.unseen("%v does not list fenced brokers, so one may be missing: --bootstrap-controller shows all", broker)
+		s.unseen("%v does not list fenced brokers, so one may be missing%s", broker,
+			s.view.IfControllersServe(": --bootstrap-controller shows all"))
 	}
 	return nil
 }

@@ -46,15 +46,19 @@ type nodeReport struct {
 // askNodes asks the nodes that are up for their ranges and settings, all at once. It returns those that run a
 // newer release than they have registered.
 func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
-	ctx, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout))
-	defer cancel()
 	v := s.view
 	ids := slices.Sorted(maps.Keys(s.addresses))
 	ids = slices.DeleteFunc(ids, func(id int32) bool { return !s.needs(v.Node(id)) })
 	reports := make([]nodeReport, len(ids))
 	var requests sync.WaitGroup
 	for i, id := range ids {
-		requests.Go(func() { reports[i] = s.askNode(ctx, id) })
+		requests.Go(func() {
+			reports[i] = s.askNode(ctx, id)
+			// One lost request must not leave a feature out of an upgrade.
+			if s.Upgrade && reports[i].configs.IsUnknown() && !reports[i].refusesLogin {
+				reports[i] = s.askNode(ctx, id)
+			}
+		})
 	}
 	requests.Wait()
 	for i, r := range reports {
@@ -120,6 +124,8 @@ func (s *surveyor) addRanges(n *health.Node, r nodeReport) (outdated bool) {
 
 // askNode tries the addresses of a node in turn, until one has given what the survey needs.
 func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout))
+	defer cancel()
 	addresses := s.addresses[id]
 	withSettings := s.needsSettings(id)
 	r.configs = evidence.Missing[configs]("it has no listener with the security.protocol of this client")
@@ -185,14 +191,34 @@ func (s *surveyor) locate(ctx context.Context, n Node) (Node, error) {
 	return s.cluster.discovery.locate(ctx, n)
 }
 
+// addLeadersFile is for the client of a broker, which does not show the settings of the controllers.
+func (s *surveyor) addLeadersFile(ctx context.Context) {
+	q := s.view.Watch.Last
+	s.cluster.askLeaderUnsecured(ctx, q, func(ctx context.Context, client *remote.Client, _ Node) error {
+		response, err := client.Do(ctx, configsRequest(q.LeaderID))
+		r, _ := response.(*kmsg.DescribeConfigsResponse)
+		if found := configsIn(r, err); !found.IsUnknown() {
+			s.addSettings(s.view.Node(q.LeaderID), nodeReport{configs: found})
+		}
+		return err
+	})
+}
+
 func (s *surveyor) askConfigs(ctx context.Context, n Node) evidence.Value[configs] {
+	return configsIn(ask[*kmsg.DescribeConfigsResponse](ctx, s.cluster, n, configsRequest(n.ID)))
+}
+
+func configsRequest(id int32) kmsg.Request {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.IncludeSynonyms = true
 	request.Resources = []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(n.ID)),
+		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)),
 		ConfigNames: []string{minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey, unstableKey, listenersKey},
 	}}
-	r, err := ask[*kmsg.DescribeConfigsResponse](ctx, s.cluster, n, request)
+	return request
+}
+
+func configsIn(r *kmsg.DescribeConfigsResponse, err error) evidence.Value[configs] {
 	if err == nil && len(r.Resources) == 0 {
 		err = errors.New("its response is empty")
 	}

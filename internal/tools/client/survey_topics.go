@@ -34,7 +34,7 @@ func (s *surveyor) readTopics(ctx context.Context, broker Node) (topics evidence
 	}
 	if omitted := s.omittedBroker(response); omitted != "" {
 		return evidence.Missing[[]topic]("%s lacks the listener of %s: pass the address of a listener that all brokers "+
-			"have, or --bootstrap-controller", omitted, broker.Address), nil
+			"have%s", omitted, broker.Address, s.orAskController()), nil
 	}
 	visible := response.Topics
 	why, err := s.mayHideTopics(ctx, broker, visible)
@@ -42,7 +42,7 @@ func (s *surveyor) readTopics(ctx context.Context, broker Node) (topics evidence
 		return topics, err
 	}
 	if why != "" {
-		return evidence.Missing[[]topic]("%v may hide topics: %s, or pass --bootstrap-controller", broker, why), nil
+		return evidence.Missing[[]topic]("%v may hide topics: %s%s", broker, why, s.orAskController()), nil
 	}
 	var all []topic
 	for _, t := range visible {

@@ -23,10 +23,10 @@ func UpgradeSurvey(doing string) Survey {
 	return Survey{Doing: doing, Registrations: true, Settings: true, Upgrade: true}
 }
 
-// ViewBeforeUpgrade returns as much of a view as the warnings and View.StaysStatic need for these levels. Most
-// upgrades need only the present levels. What it cannot see beyond those is no error: the user has named the levels.
+// ViewBeforeUpgrade returns as much of a view as the warnings and View.Obstacle need for these levels. Most
+// upgrades need only the present levels. What it cannot see beyond those is no error, because Obstacle judges it.
 func (f Features) ViewBeforeUpgrade(
-	ctx context.Context, levels []features.Level, request health.StepRequest,
+	ctx context.Context, levels []features.Level, request health.UpgradeRequest,
 ) (*health.View, error) {
 	c := f.cluster
 	d, err := f.describe(ctx, updateTask, AnyNode)
@@ -35,13 +35,14 @@ func (f Features) ViewBeforeUpgrade(
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Remaining()/2)
 	defer cancel()
-	v := &health.View{Connection: c.options.Connection, Step: health.DynamicStep{Request: request}}
+	v := c.newView()
+	v.Request = request
 	v.SetLevels(d.Levels, nil)
 	if slices.ContainsFunc(levels, v.MakesDynamic) {
 		q, _ := c.Quorum().Describe(ctx)
 		v.SetLevels(d.Levels, q)
 	}
-	needsNodes := slices.ContainsFunc(levels, v.EnablesELR) || v.SkipsVoterCheck(versionIn(levels))
+	needsNodes := slices.ContainsFunc(levels, v.EnablesELR) || v.NeedsRegistration(levels)
 	if !needsNodes && !slices.ContainsFunc(levels, v.MakesDynamic) {
 		return v, nil
 	}
@@ -53,7 +54,8 @@ func (f Features) ViewBeforeUpgrade(
 		v.Unseen = []string{strings.ReplaceAll(err.Error(), "\n", "; ")}
 		return v, nil
 	}
-	c.addStep(ctx, full, levels, request)
+	full.Request = request
+	c.addStep(ctx, full, levels)
 	return full, nil
 }
 
@@ -67,8 +69,24 @@ type Raise struct {
 // Run sends the upgrade, and waits if the leader has not heard from each voter yet. v is from ViewBeforeUpgrade or
 // PlanLatest.
 func (r Raise) Run(ctx context.Context, c *Cluster, v *health.View) Outcome {
-	send := func() Outcome { return r.send(ctx, c.Features(), v) }
-	wait := voterWait{cluster: c, levels: r.Levels, kind: Upgrade, send: send, mayHaveOldNodes: r.newRelease(v) != 0}
+	hasWaited := false
+	send := func() Outcome {
+		// After a wait, another controller may lead, and its file has another min.insync.replicas.
+		if i := slices.IndexFunc(r.Levels, v.EnablesELR); i >= 0 && hasWaited {
+			current, err := c.Features().ViewBeforeUpgrade(ctx, r.Levels[i:i+1], v.Request)
+			if err != nil {
+				return Outcome{Err: err}
+			}
+			current.Step = v.Step
+			v = current
+		}
+		hasWaited = true
+		return r.send(ctx, c.Features(), v)
+	}
+	wait := voterWait{
+		cluster: c, levels: r.Levels, kind: Upgrade, send: send, hint: releaseHint(v),
+		mayHaveOldNodes: r.newRelease(v) != 0,
+	}
 	return wait.run(ctx)
 }
 
@@ -85,27 +103,29 @@ func (r Raise) newRelease(v *health.View) features.MetadataVersion {
 	return needed
 }
 
-// send judges kraft.version by the voter set. It does not send that level if the leader would accept it without effect,
-// or if the advertised addresses are an obstacle.
+// send holds back each level that has an obstacle, and sends the others. It judges kraft.version by the voter set.
 func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome) {
+	for i, l := range r.Levels {
+		if why := v.Obstacle(l); why != "" {
+			return r.sendWithout(ctx, f, v, i, why)
+		}
+	}
 	i := slices.IndexFunc(r.Levels, v.MakesDynamic)
 	if i < 0 {
 		return f.update(ctx, r.Levels, Upgrade, r.ValidateOnly)
 	}
-	if why := v.StaysStatic(r.Levels[i]); why != "" {
-		return r.sendWithout(ctx, f, i, why)
-	}
 	// Unlike Kafka: its controller makes the quorum dynamic for good before it checks the other levels. So the request
 	// is validated first. Only Kafka 3.9 accepts a part of a request, and that release changes no voters.
 	o = f.update(ctx, r.Levels, Upgrade, true)
-	if o.Err == nil && o.Refused[i] == nil {
+	isPreview := r.ValidateOnly && v.Step.Postponed
+	if o.Err == nil && o.Refused[i] == nil && !isPreview {
 		// The view may be older than the registration of a voter, for which the leader has waited.
-		current, err := f.cluster.askStep(ctx, v.Step.Request)
+		current, why, err := f.cluster.askLastStep(ctx, v)
 		if err != nil {
 			return Outcome{Err: err}
 		}
-		if why := v.JudgeStep(current); why != "" {
-			return r.sendWithout(ctx, f, i, why)
+		if why != "" {
+			return r.sendWithout(ctx, f, v, i, why)
 		}
 		if warning := current.Warning(r.Levels[i]); warning != v.Step.Warning(r.Levels[i]) {
 			r.Warn(warning)
@@ -122,13 +142,15 @@ func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome)
 	return o
 }
 
-// sendWithout sends all levels but kraft.version, which has the index i, and refuses that one for a reason.
-func (r Raise) sendWithout(ctx context.Context, f Features, i int, why string) (o Outcome) {
-	if others := slices.Concat(r.Levels[:i], r.Levels[i+1:]); len(others) > 0 {
-		o = f.update(ctx, others, Upgrade, r.ValidateOnly)
+// sendWithout sends all levels but the one with the index i, and refuses that one for a reason.
+func (r Raise) sendWithout(ctx context.Context, f Features, v *health.View, i int, why string) (o Outcome) {
+	held := heldBackError{r.Levels[i].Name, why}
+	r.Levels = slices.Concat(r.Levels[:i], r.Levels[i+1:])
+	if len(r.Levels) > 0 {
+		o = r.send(ctx, f, v)
 	}
 	if o.Err == nil {
-		o.Refused = slices.Insert(o.Refused, i, error(staticError(why)))
+		o.Refused = slices.Insert(o.Refused, i, error(held))
 	}
 	return o
 }
@@ -151,8 +173,8 @@ func (f Features) confirmDynamic(ctx context.Context, v *health.View, refusal er
 		return sentence(fmt.Sprintf("The quorum stays static: node %d has accepted the request without changing "+
 			"the voters, although its release can do that. See its log, and run the command again.", q.LeaderID))
 	}
-	return staticError(fmt.Sprintf("node %d has accepted the request without changing the voters; %s",
-		q.LeaderID, health.LeaderNeeded))
+	return heldBackError{features.KRaftVersionName, fmt.Sprintf(
+		"node %d has accepted the request without changing the voters; %s", q.LeaderID, health.LeaderNeeded)}
 }
 
 // votersAfterUpgrade describes the quorum once it shows the effect of an upgrade. Kafka's leader sends a refusal up to
@@ -176,14 +198,22 @@ func (f Features) votersAfterUpgrade(ctx context.Context) (q *health.Quorum, err
 	return q, err
 }
 
-// staticError is the reason why kraft.version cannot be raised, with the way out.
-type staticError string
+// heldBackError is the reason why a feature stays at its level, with the way out.
+type heldBackError struct{ feature, why string }
 
-func (e staticError) Error() string { return "The quorum stays static: " + string(e) + "." }
+func (e heldBackError) Error() string {
+	if e.feature == features.KRaftVersionName {
+		return "The quorum stays static: " + e.why + "."
+	}
+	return "The feature stays disabled: " + e.why // it ends with a command
+}
 
-// StaysStatic reports whether a refusal of Raise concerns only the step to a dynamic quorum: the leader is too old for
-// it, or the advertised addresses are an obstacle.
-func StaysStatic(refusal error) bool { return errors.As(refusal, new(staticError)) }
+// HeldBack returns the reason for a refusal of Raise that concerns only its own level, such as a View.Obstacle. For any
+// other refusal, it returns "".
+func HeldBack(refusal error) string {
+	held, _ := errors.AsType[heldBackError](refusal)
+	return held.why
+}
 
 // sentence is a refusal of this client, which stands where Kafka's tool prints that of the cluster.
 type sentence string

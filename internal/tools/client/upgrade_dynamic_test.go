@@ -15,7 +15,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/features"
 	"kstorage/internal/base/rootdir"
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/wire"
@@ -35,7 +34,7 @@ func TestStepThroughBroker(t *testing.T) {
 		"the leader responds": {clusterID: clusterOf(1).ClusterID, timeout: time.Minute, sees: true},
 		"another cluster":     {clusterID: "other", timeout: time.Minute},
 		"a secured listener":  {atEntry: func([]byte) []byte { return nil }, timeout: time.Minute},
-		"no response":         {atEntry: hangs, timeout: time.Minute, takes: 2 * probeTimeout},
+		"no response":         {atEntry: hangs, timeout: time.Minute, takes: 4 * probeTimeout},
 		"a short timeout":     {atEntry: hangs, timeout: 4 * time.Second, takes: time.Second + 3*time.Second/4},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -62,9 +61,7 @@ func TestStepThroughBroker(t *testing.T) {
 			for range 2 {
 				step, err := cluster.askStep(t.Context(), health.WithRelease)
 				refuses := strings.Contains(step.Obstacle(), "voter 3 at machine3:1 instead of c3:1")
-				warning := step.Warning(features.Level{Name: features.KRaftVersionName, Level: 1})
-				namesCheck := strings.HasSuffix(warning, "run: kstorage status --bootstrap-controller c1:1,c2:1,c3:1")
-				if err != nil || refuses != c.sees || namesCheck == c.sees {
+				if err != nil || refuses != c.sees || (step.Unseen() == nil) != c.sees {
 					t.Errorf("%s: %+v, %v", name, step, err)
 				}
 			}
@@ -138,43 +135,35 @@ func advertisingLast(m *model, host string, updates *atomic.Int32) network {
 	return nodes
 }
 
-// An upgrade looks at the addresses twice: for its view, and before it sends the level.
+// An upgrade looks at the addresses for its view, and again before it sends the level. Each look has two attempts.
 func TestWhichLooksHoldBackTheStep(t *testing.T) {
 	for name, c := range map[string]struct {
-		host    string
-		failing []int32 // the looks that do not reach the leader
-		sent    bool
+		host                string
+		failing             []int32 // the attempts that do not reach the leader
+		withRelease, byName bool    // the level is sent
 	}{
 		"the IPv6 wildcard":             {host: "::"},
-		"a controller before Kafka 3.9": {host: "0.0.0.0", sent: true},
-		"the second look fails":         {host: "localhost", failing: []int32{2}},
-		"the first look fails":          {host: "localhost", failing: []int32{1}},
-		"both looks fail":               {host: "localhost", failing: []int32{1, 2}, sent: true},
+		"a controller before Kafka 3.9": {host: "0.0.0.0", byName: true},
+		"the second look fails":         {host: "localhost", failing: []int32{2, 3}},
+		"the first look fails":          {host: "localhost", failing: []int32{1, 2}},
+		"both looks fail":               {host: "localhost", failing: []int32{1, 2, 3, 4}, byName: true},
+		"one attempt of each fails":     {host: "c3", failing: []int32{1, 3}, withRelease: true, byName: true},
 	} {
-		for _, request := range []health.StepRequest{health.WithRelease, health.ByName} {
-			synctest.Test(t, func(t *testing.T) {
-				var updates, looks atomic.Int32
-				m := newModel(t)
-				nodes := advertisingLast(m, c.host, &updates)
-				cluster := m.client(nodes, "b4:1")
-				cluster.options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-					if address == "c1:1" && slices.Contains(c.failing, looks.Add(1)) {
+		for request, want := range map[health.UpgradeRequest]bool{
+			health.WithRelease: c.withRelease, health.ByName: c.byName,
+		} {
+			var attempts atomic.Int32
+			sent, outcome := takesStep(t, c.host, request, func(_ context.Context, dial wire.DialFunc) wire.DialFunc {
+				return func(ctx context.Context, address string) (net.Conn, error) {
+					if address == "c1:1" && slices.Contains(c.failing, attempts.Add(1)) {
 						address = "closed:1"
 					}
-					return nodes.dial(ctx, address)
-				}
-				levels := []features.Level{{Name: features.KRaftVersionName, Level: 1}}
-				v, err := cluster.Features().ViewBeforeUpgrade(t.Context(), levels, request)
-				if err != nil {
-					t.Fatal(err)
-				}
-				outcome := Raise{Levels: levels, Warn: func(string) {}}.Run(t.Context(), cluster, v)
-				sent := updates.Load() > 0
-				warns := strings.Contains(v.Step.Warning(levels[0]), "which this command cannot see")
-				if outcome.Err != nil || sent != c.sent || warns != slices.Contains(c.failing, 1) {
-					t.Errorf("%s: sent %v, with %+v after %+v", name, sent, outcome, v.Step)
+					return dial(ctx, address)
 				}
 			})
+			if outcome.Err != nil || sent != want {
+				t.Errorf("%s, request %d: sent %v, with %+v", name, request, sent, outcome)
+			}
 		}
 	}
 }

@@ -17,11 +17,11 @@ const voterReportTime = 10 * time.Second
 
 // releaseHint ends a progress line about a voter with an old registration. Through a broker, the client cannot see that
 // a standby controller still runs that release, so the wait may be in vain.
-func (c *Cluster) releaseHint() string {
-	if c.options.Controllers {
+func releaseHint(v *health.View) string {
+	if v.ThroughController {
 		return ""
 	}
-	return "; with --bootstrap-controller, this command can see which release a voter runs"
+	return v.IfControllersServe("; with --bootstrap-controller, this command can see which release a voter runs")
 }
 
 // voterWait repeats an update that the leader refuses until it has heard from each voter. A voter registers after each
@@ -34,6 +34,7 @@ type voterWait struct {
 	levels  []features.Level
 	kind    UpgradeType
 	send    func() Outcome // sends the update that the user has asked for
+	hint    string         // see releaseHint
 
 	// mayHaveOldNodes is false if no release that lacks the levels can run in this cluster, and once a view has shown
 	// no node with such a release.
@@ -76,7 +77,7 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 		}
 		refusal := w.outcome.Refused[i]
 		if lacksLevel(refusal) {
-			return pendingf("%v%s", refusal, limited.releaseHint())
+			return pendingf("%v%s", refusal, w.hint)
 		}
 		return pendingError{refusal}
 	})
@@ -163,11 +164,11 @@ func (w *voterWait) surveyReleases(ctx context.Context, c *Cluster) (blockedForG
 	return holdup.Lasts
 }
 
-// effectiveLevels leaves out a kraft.version that send has left out, or that it would leave out with this view. No
-// voter blocks the other levels by lacking it.
+// effectiveLevels leaves out the levels that send has held back, or that it would hold back with this view. No voter
+// blocks the other levels by lacking them.
 func (w *voterWait) effectiveLevels(v *health.View) (levels []features.Level) {
 	for i, l := range w.levels {
-		isLeftOut := StaysStatic(w.outcome.Refused[i]) || v.StaysStatic(l) != ""
+		isLeftOut := HeldBack(w.outcome.Refused[i]) != "" || v.Obstacle(l) != ""
 		if !isLeftOut {
 			levels = append(levels, l)
 		}

@@ -24,7 +24,7 @@ func PlanLatest(
 		return nil, nil, err
 	}
 	plan, err := planLatest(ctx, c, v, minimum)
-	if err != nil || !c.options.FullTimeout || awaited(c, plan) == "" {
+	if err != nil || !c.options.FullTimeout || awaited(c, v, plan) == "" {
 		return plan, v, err
 	}
 	var planErr error
@@ -35,7 +35,7 @@ func PlanLatest(
 			return ""
 		}
 		plan, v = newPlan, newView
-		return awaited(c, plan)
+		return awaited(c, v, plan)
 	}
 	last, _, err := survey.Run(ctx, c)
 	if last != nil && last.Split() != nil {
@@ -49,12 +49,12 @@ func PlanLatest(
 
 // awaited returns what a plan waits for, or "". A plan that can raise the levels to an older release keeps half of the
 // timeout for that.
-func awaited(c *Cluster, plan *health.Plan) string {
+func awaited(c *Cluster, v *health.View, plan *health.Plan) string {
 	needsTheRest := plan.Levels != nil && c.Remaining() < c.options.Settings.Timeout/2
 	if plan.Awaited == "" || needsTheRest {
 		return ""
 	}
-	return plan.Awaited + c.releaseHint()
+	return plan.Awaited + releaseHint(v)
 }
 
 func planLatest(
@@ -96,6 +96,6 @@ func PreviewUpgrade(ctx context.Context, c *Cluster, release *health.Target) (*h
 	if release == nil {
 		return planner.Latest(targets), v, nil
 	}
-	c.addStep(ctx, v, release.Levels, health.WithRelease)
+	c.addStep(ctx, v, release.Levels)
 	return planner.Release(release), v, nil
 }

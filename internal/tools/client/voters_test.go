@@ -133,7 +133,7 @@ func TestQuorumThatStaysStatic(t *testing.T) {
 		levels := []features.Level{{Name: "group.version", Level: 1}, {Name: features.KRaftVersionName, Level: 1}}
 		outcome := Raise{Levels: levels, Warn: func(string) {}}.Run(t.Context(), k.Cluster, &health.View{})
 		refused, err := outcome.Refused, outcome.Err
-		if err != nil || refused[0] != nil || !StaysStatic(refused[1]) || !strings.Contains(refused[1].Error(), "Kafka 4.1") {
+		if err != nil || refused[0] != nil || HeldBack(refused[1]) == "" || !strings.Contains(refused[1].Error(), "Kafka 4.1") {
 			t.Error(refused, err)
 		}
 	})

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/features"
 	"kstorage/internal/kraft/raft"
 )
 
@@ -60,30 +59,6 @@ func TestOutageNamesPageOnNewAddresses(t *testing.T) {
 		s.AddCensus(c.census)
 		if strings.Contains(s.Outage.Fix, newAddressesPage) != c.want {
 			t.Errorf("%s: %s", name, s.Outage.Fix)
-		}
-	}
-}
-
-func TestStepAwaitsLevelThatShowsAddresses(t *testing.T) {
-	const lastWithout, firstWith features.MetadataVersion = 14, 15 // 3.6-IV2 and 3.7-IV0
-	machines := map[int32]string{1: "kafka1:9093", 2: "kafka2:9093"}
-	for name, c := range map[string]struct {
-		step    DynamicStep
-		present features.MetadataVersion
-		leftOut bool
-	}{
-		"no registrations":   {DynamicStep{Entries: machines}, lastWithout, true},
-		"the second run":     {DynamicStep{Entries: machines}, firstWith, false},
-		"asked for by name":  {DynamicStep{Entries: machines, Request: ByName}, lastWithout, false},
-		"all on one machine": {DynamicStep{Entries: map[int32]string{1: "kafka1:9093"}}, lastWithout, false},
-	} {
-		v := cluster{voters: ids(1, 2)}.view()
-		v.Levels = []features.Level{metadataLevel(c.present)}
-		v.Step = c.step
-		why := v.StaysStatic(features.Level{Name: features.KRaftVersionName, Level: 1})
-		namesOptions := strings.Contains(why, "repeat the upgrade with --config or --bootstrap-controller")
-		if (why != "") != c.leftOut || namesOptions != c.leftOut {
-			t.Errorf("%s: %q", name, why)
 		}
 	}
 }

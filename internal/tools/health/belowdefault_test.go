@@ -4,11 +4,9 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"kstorage/features"
-	"kstorage/internal/kraft/metadata"
 )
 
 // acceptedPlan returns the plan of upgrade --latest under a leader that accepts each target.
@@ -30,8 +28,8 @@ func TestNewClusterGetsNoRemark(t *testing.T) {
 			at(v, formatted.String())
 			allRun(v, running.String())
 			v.Node(1).File = fileWith(1) // a warning then names eligible leader replicas, and needs no remark beside it
-			if p := acceptedPlan(v); p.Remarks != nil {
-				t.Errorf("formatted for %v, running %v: %q", formatted, running, p.Remarks)
+			if p := acceptedPlan(v); p.Remark != "" {
+				t.Errorf("formatted for %v, running %v: %q", formatted, running, p.Remark)
 			}
 		}
 	}
@@ -47,7 +45,7 @@ func TestRemarkAtUnstableLevelIsSupported(t *testing.T) {
 		}
 		v := upgradable()
 		at(v, version.String(), lowest...)
-		remarks := strings.Join(v.remarksOnDefaults(&Target{}), "\n")
+		remarks := v.remarkOnDefaults(&Target{})
 		for _, l := range printedLevels(remarks) {
 			if !release.Supports(l, true) {
 				t.Errorf("Kafka %v at %v would refuse %v", release, version, l)
@@ -60,7 +58,7 @@ func TestRemarkOnlyAtTheLevelOfARelease(t *testing.T) {
 	for version, want := range map[string]bool{"4.3-IV0": true, "4.4-IV0": false, "4.4-IV2": true, "4.4-KIP1262": true} {
 		v := upgradable()
 		at(v, version, features.Level{Name: "share.version"})
-		if remarks := v.remarksOnDefaults(&Target{}); (remarks != nil) != want {
+		if remarks := v.remarkOnDefaults(&Target{}); (remarks != "") != want {
 			t.Errorf("at %s: want a remark: %t, got %q", version, want, remarks)
 		}
 	}
@@ -70,8 +68,8 @@ func TestBlockedPlanGetsNoRemark(t *testing.T) {
 	v := upgradable()
 	at(v, "4.4", features.Level{Name: "group.version"})
 	addOtherCluster(v)
-	if p := acceptedPlan(v); p.Remarks != nil {
-		t.Errorf("the addresses are two clusters, but the plan says %q", p.Remarks)
+	if p := acceptedPlan(v); p.Remark != "" {
+		t.Errorf("the addresses are two clusters, but the plan says %q", p.Remark)
 	}
 }
 
@@ -93,7 +91,7 @@ func belowDefaults(r *features.Release) [][]features.Level {
 	return combinations
 }
 
-// After the upgrade and the printed commands, each feature has its default, except for eligible leader replicas.
+// After the upgrade and the printed commands, each feature has its default.
 func TestRemarksLeadToTheDefaults(t *testing.T) {
 	for _, present := range features.Releases() {
 		for _, ofBroker := range features.Releases() {
@@ -125,10 +123,10 @@ func printedLevels(remarks string) (levels []features.Level) {
 // followRemarks carries out a plan that should lead to a release. It returns what is wrong, or "".
 func followRemarks(v *View, release *features.Release) string {
 	p := acceptedPlan(v)
-	remarks := strings.Join(p.Remarks, "\n")
+	remarks := p.Remark
 	reached := slices.Concat(p.Levels, v.Levels) // LevelOf takes the first level of a feature
 	for _, l := range printedLevels(remarks) {
-		if l.Name == metadata.EligibleReplicasFeature || l.Name == features.KRaftVersionName {
+		if l.Name == features.KRaftVersionName {
 			return "a command for " + l.String()
 		}
 		if LevelOf(reached, l.Name).Includes(l) {
@@ -137,9 +135,7 @@ func followRemarks(v *View, release *features.Release) string {
 		reached = slices.Insert(reached, 0, l)
 	}
 	for _, want := range features.Mapping(release.DefaultVersion(false)) {
-		isLeft := LevelOf(reached, want.Name) != want
-		hasPointer := strings.Contains(remarks, want.Name+" stays below")
-		if want.Name != features.KRaftVersionName && isLeft != hasPointer {
+		if want.Name != features.KRaftVersionName && LevelOf(reached, want.Name) != want {
 			return "a wrong remark on " + want.String() + " in\n" + remarks
 		}
 	}

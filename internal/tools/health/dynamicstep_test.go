@@ -4,11 +4,12 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/features"
 	"kstorage/internal/base/evidence"
 )
 
 // stepOf returns the step of voters with these addresses, which are separated by blanks. Voter 1 leads.
-func stepOf(request StepRequest, entries, advertised string) DynamicStep {
+func stepOf(request UpgradeRequest, entries, advertised string) DynamicStep {
 	byID := func(list string) Advertised {
 		addresses := Advertised{}
 		for i, address := range strings.Fields(list) {
@@ -29,15 +30,13 @@ func TestStepWithAddressesThatNameNoMachine(t *testing.T) {
 			"voter 1 at localhost:1 (a loopback address). "},
 		"a leader at a wildcard": {"[::]:1 b:1 c:1", "[::]:1 b:1 c:1", "voter 1 at [::]:1 (a wildcard address). "},
 
-		"a lone wildcard":                     {"a:1", "[::]:1", ""},
-		"wildcards on one machine":            {"a:1 a:2 a:3", "[::]:1 [::]:2 [::]:3", ""},
 		"a lone voter at localhost":           {"localhost:1", "localhost:1", ""},
 		"all at localhost":                    {"localhost:1 localhost:2", "localhost:1 localhost:2", ""},
 		"localhost beside the machine's name": {"localhost:1 a:2 a:3", "localhost:1 a:2 a:3", ""},
 		"a leader that only lists localhost":  {"localhost:1 b:1 c:1", "a:1 b:1 c:1", ""},
 		"a follower behind a tunnel":          {"a:1 localhost:2 c:1", "a:1 localhost:2 c:1", ""},
 	} {
-		for _, request := range []StepRequest{WithRelease, ByName} {
+		for _, request := range []UpgradeRequest{WithRelease, ByName} {
 			got := stepOf(request, c.entries, c.advertised).Obstacle()
 			if !strings.Contains(got, c.obstacle) || (got == "") != (c.obstacle == "") {
 				t.Errorf("%s: %q", name, got)
@@ -63,6 +62,53 @@ func TestAdviceTakesNoExampleFromTheLeadersEntry(t *testing.T) {
 			"and wait ten seconds after the last restart. If Kafka's image refuses that setting, see docs/dynamic-quorum.md"
 		if got := stepOf(WithRelease, "private:1 b:1 c:1", advertised).Obstacle(); !strings.HasSuffix(got, want) {
 			t.Errorf("%s: %q", advertised, got)
+		}
+	}
+}
+
+// A broker on another machine would lose the voters.
+func TestReleaseReplacesNoHostWithLoopback(t *testing.T) {
+	for entries, advertised := range map[string]string{
+		"a:1": "localhost:1", "b:1": "[::]:1", "a:1 a:2 a:3": "[::]:1 [::]:2 [::]:3", "a:1 a:2": "a:1 127.0.0.1:2",
+	} {
+		if stepOf(WithRelease, entries, advertised).Obstacle() == "" || stepOf(ByName, entries, advertised).Obstacle() != "" {
+			t.Errorf("%s to %s: want that only a release leaves the step out", entries, advertised)
+		}
+	}
+}
+
+func TestStepWithUnseenAddresses(t *testing.T) {
+	const (
+		lastWithout, firstWith features.MetadataVersion = 14, 15 // 3.6-IV2 and 3.7-IV0
+
+		repeat     = "once that level is reached, repeat the upgrade"
+		otherRoute = "with --config NODE1.properties, or with --bootstrap-controller a:1"
+	)
+	for name, c := range map[string]struct {
+		request UpgradeRequest
+		entries string
+		present features.MetadataVersion
+		want    string
+	}{
+		"no registrations":         {WithRelease, "a:1 b:1", lastWithout, repeat},
+		"secured voters":           {WithRelease, "a:1 b:1", firstWith, otherRoute},
+		"one voter":                {WithRelease, "a:1", firstWith, otherRoute},
+		"only on loopback":         {WithRelease, "localhost:1 127.0.0.1:2", firstWith, ""},
+		"by name":                  {ByName, "a:1 b:1", firstWith, ""},
+		"by name, no registration": {ByName, "a:1 b:1", lastWithout, ""},
+	} {
+		v := cluster{voters: ids(1, 2)}.view()
+		v.Levels = []features.Level{metadataLevel(c.present)}
+		v.Step = stepOf(c.request, c.entries, "")
+		v.Step.Advertised = evidence.Value[Advertised]{}
+		step := features.Level{Name: features.KRaftVersionName, Level: 1}
+		why := v.Obstacle(step)
+		if !strings.Contains(why, c.want) || (why == "") != (c.want == "") {
+			t.Errorf("%s: %q", name, why)
+		}
+		advice := why + strings.Join(Consequences(v, []features.Level{step}), "")
+		if strings.Contains(advice, "--bootstrap-controller") != (c.present == firstWith) {
+			t.Errorf("%s: controllers serve clients only from 3.7-IV0 on: %q", name, advice)
 		}
 	}
 }

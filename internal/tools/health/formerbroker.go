@@ -78,7 +78,7 @@ func CanUnregisterBroker(v *View, id int32) *problem.Problem {
 	case !n.Broker.IsYes() && (n.Broker.IsNo() || v.HasFencedBrokers.IsYes()):
 		return refuse("it is not registered as a broker", v.fixUnknownNode())
 	case !n.Broker.IsYes():
-		return refuse("this broker does not list fenced brokers", askController+"\n"+fixWithKafkasTool)
+		return refuse("this broker does not list fenced brokers", v.IfControllersServe(askController+"\n")+fixWithKafkasTool)
 	}
 	if replicas := replicasOn(partitions, id); replicas.Count > 0 {
 		return refuse("it has replicas of "+replicas.describe("partition"), "reassign these partitions to other brokers")

@@ -52,6 +52,9 @@ func TestCurrentClusterNeedsNoWarning(t *testing.T) {
 
 func text(p *Plan) string {
 	out := strings.Join(p.Warnings, "\n")
+	for _, l := range p.LeftOut {
+		out += "\n" + l.Warning()
+	}
 	for _, b := range p.Blockers {
 		out += "\nblocker: " + b.What + "\n" + b.Fix
 	}
@@ -90,7 +93,7 @@ func TestLatest(t *testing.T) {
 		"no controller can register": {func(v *View) {
 			throughBroker(v)
 			at(v, "3.6")
-		}, "[metadata.version=21 (3.9-IV0)]", "the release of voter 2 is not known"},
+		}, safe, ""},
 		"an address is another cluster": {addOtherCluster, "[]", notOneCluster},
 		"a controller that is no voter is old": {func(v *View) {
 			v.Node(7).Controller = evidence.Yes()
@@ -190,12 +193,13 @@ func TestClaimMayBeUnstable(t *testing.T) {
 
 func TestConsequences(t *testing.T) {
 	for want, level := range map[string]features.Level{
-		"weakens acks=all": {Name: metadata.EligibleReplicasFeature, Level: 1},
-		"may be one-way":   metadataLevel(features.LatestKafka + 7),
+		"may weaken acks=all": {Name: metadata.EligibleReplicasFeature, Level: 1},
+		"may be one-way":      metadataLevel(features.LatestKafka + 7),
 	} {
 		v := upgradable()
 		v.Levels = []features.Level{metadataLevel(features.LatestKafka)}
-		v.Node(1).File = fileWith(1)
+		v.Request = ByName
+		v.Node(5).File = unreadFile
 		if got := Consequences(v, []features.Level{level}); len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("%v: %q, want %q", level, got, want)
 		}

@@ -156,7 +156,7 @@ func (v *View) probeWarnings() (warnings []string) {
 	switch {
 	case len(v.Probes) == 0:
 		return []string{"the cluster does not show this client the addresses of the voters" + unchecked +
-			", with --bootstrap-controller"}
+			v.IfControllersServe(", with --bootstrap-controller")}
 	case !v.reachesAnyVoter():
 		first := v.Probes[0]
 		return []string{fmt.Sprintf("this client reaches none of the voters (%s: %s)%s",
@@ -180,5 +180,6 @@ func (v *View) handshakeWarnings() []string {
 		return nil
 	}
 	return []string{"the TLS or SASL settings of this client do not fit the controller listener, so it has checked " +
-		"only that the voters accept connections: for a full check, use --bootstrap-controller with that listener's settings"}
+		"only that the voters accept connections" +
+		v.IfControllersServe(": for a full check, use --bootstrap-controller with that listener's settings")}
 }

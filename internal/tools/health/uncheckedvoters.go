@@ -4,20 +4,33 @@ import (
 	"fmt"
 
 	"kstorage/features"
-	"kstorage/internal/base/problem"
 )
 
 // oldestRelease is the metadata.version of the oldest release that the commands are for.
 var oldestRelease = features.OldestRelease().DefaultVersion(false)
 
-// controllerRegistration is the metadata.version from which controllers register.
-var controllerRegistration = features.FirstWith(features.MetadataVersion.SupportsControllerRegistration)
+// ControllerRegistration is the level from which controllers register, and serve clients.
+var ControllerRegistration = metadataLevel(features.FirstWith(features.MetadataVersion.SupportsControllerRegistration))
 
-// SkipsVoterCheck reports whether a standby controller may lack a version, and the leader would accept the upgrade
-// anyway, because controllers do not register at the present level. v needs only its Levels.
-func (v *View) SkipsVoterCheck(version features.MetadataVersion) bool {
+// hidesControllers reports whether the cluster is below ControllerRegistration. v needs only its Levels.
+func (v *View) hidesControllers() bool {
 	hasLevel := v.metadataVersion() != 0 // Confluent Server has none
-	return hasLevel && v.metadataVersion() < controllerRegistration && version > oldestRelease
+	return hasLevel && v.Raises(ControllerRegistration)
+}
+
+// IfControllersServe returns advice that names --bootstrap-controller or --config, or "" if it cannot work yet.
+func (v *View) IfControllersServe(advice string) string {
+	if v.hidesControllers() {
+		return ""
+	}
+	return advice
+}
+
+// NeedsRegistration reports whether an upgrade to these levels must first go to ControllerRegistration. The leader
+// would otherwise accept a level at which a standby controller of an older release exits.
+func (v *View) NeedsRegistration(levels []features.Level) bool {
+	version := features.MetadataVersion(LevelOf(levels, features.MetadataVersionName).Level)
+	return v.hidesControllers() && version > oldestRelease
 }
 
 // isUncheckedVoter reports whether a node is a standby controller of an unknown release. The leader checks the
@@ -26,31 +39,11 @@ func (v *View) isUncheckedVoter(n *Node) bool {
 	return v.Votes(n.ID) && n.ID != v.leader().ID && n.Newest.IsUnknown()
 }
 
-// UncheckedVoterWarnings warns of the voters that an upgrade to a version can stop: see SkipsVoterCheck.
-func (v *View) UncheckedVoterWarnings(version features.MetadataVersion) []string {
-	if !v.SkipsVoterCheck(version) {
+// RegistrationWarnings says what a plan or a dry run could not check, because it changes no level.
+func (v *View) RegistrationWarnings(levels []features.Level) []string {
+	if !v.NeedsRegistration(levels) {
 		return nil
 	}
-	voters := "any standby controller"
-	if v.Watch != nil {
-		var ids []int32
-		for _, n := range v.members() {
-			if v.isUncheckedVoter(n) {
-				ids = append(ids, n.ID)
-			}
-		}
-		if ids == nil {
-			return nil
-		}
-		voters = problem.Named("voter", ids)
-	}
-	return []string{fmt.Sprintf("cannot check the release of %s: controllers register only from %v on. "+
-		"A voter that does not support %v exits, and the quorum can lose its majority; to prevent that, %s",
-		voters, controllerRegistration, metadataLevel(version), v.fixUncheckedVoters())}
-}
-
-// fixUncheckedVoters returns the step that makes the controllers register.
-func (v *View) fixUncheckedVoters() string {
-	return fmt.Sprintf("check that every voter runs Kafka %s or newer, and first go to that level: %v",
-		oldestRelease.Release(), v.Connection.Kfeatures("upgrade", "--latest"))
+	return []string{fmt.Sprintf("the voters are not checked yet: the upgrade first goes to %v, at which they register, "+
+		"and then only as far as they allow", ControllerRegistration)}
 }

@@ -1,33 +1,27 @@
 package health
 
 import (
-	"strings"
 	"testing"
 
 	"kstorage/features"
 )
 
-func TestUncheckedVoterWarnings(t *testing.T) {
-	hideVoter := func(v *View) { *v.Node(3) = Node{ID: 3} }
+func TestNeedsRegistration(t *testing.T) {
 	for name, test := range map[string]struct {
 		level  string
 		target features.MetadataVersion
-		change func(*View)
-		want   string
+		want   bool
 	}{
-		"a voter is unknown":          {"3.6", features.Baseline, hideVoter, "cannot check the release of voter 3"},
-		"all voters are known":        {"3.6", features.Baseline, func(*View) {}, ""},
-		"every release has the level": {"3.6", oldestRelease, hideVoter, ""},
-		"controllers register":        {"3.7", features.Baseline, hideVoter, ""},
-		"the survey has failed": {"3.6", features.Baseline, func(v *View) { *v = View{Levels: v.Levels} },
-			"cannot check the release of any standby controller"},
+		"a standby may lack the level":   {"3.6", features.Baseline, true},
+		"the level with the cluster id":  {"3.3", features.KIP1262, true},
+		"every release has the level":    {"3.6", oldestRelease, false},
+		"the controllers register":       {"3.7-IV0", features.Baseline, false},
+		"the cluster has its id already": {"4.4-KIP1262", features.KIP1262, false},
 	} {
 		v := upgradable()
 		at(v, test.level)
-		test.change(v)
-		got, _, _ := strings.Cut(strings.Join(v.UncheckedVoterWarnings(test.target), "\n"), ":")
-		if got != test.want {
-			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		if got := v.NeedsRegistration(ReleaseTarget(test.target).Levels); got != test.want {
+			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }

@@ -43,6 +43,11 @@ type View struct {
 
 	// Connection is how the user has named the cluster, for the commands in fixes.
 	Connection shell.Target
+	// KafkaConnection is the same for Kafka's tools, which cannot take a node's configuration.
+	KafkaConnection   shell.Target
+	ThroughController bool
+	// Request is how the user has asked for an upgrade.
+	Request UpgradeRequest
 
 	Migration Migration // from ZooKeeper
 

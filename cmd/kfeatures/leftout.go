@@ -1,0 +1,38 @@
+package main
+
+import (
+	"slices"
+
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
+)
+
+// leaveOutHeldBack takes the levels that Raise has held back out of the update of a release. They do not fail it,
+// because the user has not named them, and the other levels have risen for good.
+func (u *levelUpdate) leaveOutHeldBack() {
+	for i, refusal := range slices.Backward(u.Refused) {
+		if why := client.HeldBack(refusal); why != "" {
+			u.leftOut = slices.Insert(u.leftOut, 0, health.LeftOut{Level: u.wanted[i], Reason: why})
+			u.wanted = slices.Delete(u.wanted, i, i+1)
+			u.Refused = slices.Delete(u.Refused, i, i+1)
+		}
+	}
+}
+
+func (s *session) warnOfLeftOut(leftOut []health.LeftOut) {
+	for _, l := range leftOut {
+		s.Warn(l.Warning())
+	}
+}
+
+// leftOutText has a line for each level. A preview is a plan or a dry run.
+func leftOutText(leftOut []health.LeftOut, isPreview bool) (text string) {
+	verb := " was"
+	if isPreview {
+		verb = " would be"
+	}
+	for _, l := range leftOut {
+		text += l.Name + verb + " left out.\n"
+	}
+	return text
+}

@@ -1,0 +1,51 @@
+package health
+
+import (
+	"fmt"
+
+	"kstorage/features"
+)
+
+// UpgradeRequest says how the user has asked for the levels of an upgrade.
+type UpgradeRequest int
+
+// The ways to ask for levels.
+const (
+	// WithRelease is --release-version or --latest. A level is left out unless it is known to be safe.
+	WithRelease UpgradeRequest = iota
+	// ByName is --feature. A level is refused only for a harm that the command has seen.
+	ByName
+)
+
+// LeftOut is a level of a release that an upgrade does not raise.
+type LeftOut struct {
+	features.Level
+	Reason string `json:"reason"` // with the way out
+}
+
+// Warning returns the text for stderr.
+func (l LeftOut) Warning() string { return fmt.Sprintf("%v is left out: %s", l.Level, l.Reason) }
+
+// Obstacle returns why an upgrade must not send a level, with the way out, or "". It decides that for every form of
+// upgrade, and for plan.
+func (v *View) Obstacle(l features.Level) string {
+	switch {
+	case v.EnablesELR(l):
+		return v.minISRObstacle(l)
+	case v.MakesDynamic(l):
+		return v.stepObstacle()
+	}
+	return ""
+}
+
+// safeLevels separates the levels without an Obstacle from the others.
+func (v *View) safeLevels(levels []features.Level) (safe []features.Level, leftOut []LeftOut) {
+	for _, l := range levels {
+		if why := v.Obstacle(l); why != "" {
+			leftOut = append(leftOut, LeftOut{l, why})
+		} else {
+			safe = append(safe, l)
+		}
+	}
+	return safe, leftOut
+}

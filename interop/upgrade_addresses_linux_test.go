@@ -1,0 +1,85 @@
+//go:build interop
+
+package interop
+
+import (
+	"strings"
+	"testing"
+
+	"kstorage/interop/sweep"
+)
+
+// TestUpgradeKeepsTheQuorum has voters that still advertise Kafka's example. A dynamic quorum would store it.
+func TestUpgradeKeepsTheQuorum(t *testing.T) {
+	t.Parallel()
+	sweep.Only(t)
+	requireMachines(t)
+	const (
+		leftOut  = `(?s)metadata.version was upgraded to 33.*\nkraft.version was left out.*`
+		guide    = "--release-version=4.4"
+		example  = "advertised.listeners=CONTROLLER://localhost:9093"
+		ofBroker = 3
+	)
+	throughBroker := "--bootstrap-server=" + networkIP(4) + ":9092"
+	requireBroker := func(t *testing.T, s *siteWithoutDNS) {
+		t.Helper()
+		s.machines[0].kstorage(t, s.nodes[0], "status", "--brokers=1", "--wait", "--timeout=3m").require(t, 0, "Healthy")
+	}
+
+	t.Run("three voters with SASL", func(t *testing.T) {
+		s := newSiteWithoutDNS(t, "4.4")
+		for i := range s.nodes {
+			s.addLine(t, i, "listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT\n"+
+				"sasl.mechanism.controller.protocol=PLAIN\nlistener.name.controller.sasl.enabled.mechanisms=PLAIN\n"+
+				"listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain."+
+				`PlainLoginModule required username="admin" password="secret" user_admin="secret";`)
+			if i != ofBroker {
+				s.addLine(t, i, example)
+			}
+			s.format(t, i, "--release-version", "4.3")
+		}
+		s.startAll(t)
+		requireBroker(t, s)
+		s.upgrade(t, throughBroker, guide).require(t, 0, leftOut+`repeat the upgrade with --config NODE\d.properties`)
+		killServers(s.servers[:]...)
+		s.startAll(t)
+		requireBroker(t, s)
+
+		withFile := "--config=" + s.nodes[0].config
+		s.upgrade(t, withFile, guide).require(t, 0, leftOut+"advertise the same address")
+		killServers(s.servers[:]...)
+		for i := range s.entries {
+			s.advertiseEntry(t, i)
+		}
+		s.startAll(t)
+		requireBroker(t, s)
+		s.upgrade(t, withFile, guide).require(t, 0, "kraft.version was upgraded to 1")
+	})
+
+	t.Run("one voter", func(t *testing.T) {
+		s := newSiteWithoutDNS(t, "4.4")
+		s.addLine(t, 0, example)
+		startBoth := func() {
+			s.start(t, 0)
+			s.start(t, ofBroker).wait(t, started)
+			requireBroker(t, s)
+		}
+		for _, i := range []int{0, ofBroker} {
+			s.addLine(t, i, "controller.quorum.voters=1@"+s.entries[0])
+			s.format(t, i, "--release-version", "4.3")
+		}
+		startBoth()
+		upgraded := s.upgrade(t, throughBroker, guide)
+		upgraded.require(t, 0, leftOut+`localhost:9093 \(a loopback address\) instead of `+s.entries[0])
+		killServers(s.servers[0], s.servers[ofBroker])
+		startBoth()
+
+		s.advertiseEntry(t, 0)
+		s.restart(t, 0)
+		requireBroker(t, s)
+		if again := s.upgrade(t, throughBroker, guide); again.exit != 0 || strings.Contains(again.stdout, "left out") {
+			t.Error(again)
+		}
+		s.restart(t, ofBroker)
+	})
+}
