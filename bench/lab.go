@@ -43,7 +43,7 @@ func newLab(programs string) (l *lab, version string, err error) {
 		}, command)...)
 	}
 	l.commands = map[system]func(string) *exec.Cmd{
-		ours: func(config string) *exec.Cmd { return exec.Command(l.kstorage, "start", "--config", config) },
+		ours: func(config string) *exec.Cmd { return startWithEarlyFencing(l.kstorage, config) },
 		kafka: func(config string) *exec.Cmd {
 			return l.java([]string{l.maxHeap, "-Xms1G"}, "info", "kafka.Kafka", config)
 		},
@@ -58,10 +58,17 @@ func newLab(programs string) (l *lab, version string, err error) {
 		},
 	}
 	l.commands[oursInside] = func(config string) *exec.Cmd { return exec.Command(l.program("commit"), config) }
-	l.commands[baseline] = func(config string) *exec.Cmd { return exec.Command(*baselinePath, "start", "-c", config) }
+	l.commands[baseline] = func(config string) *exec.Cmd { return startWithEarlyFencing(*baselinePath, config) }
 	l.commands[kafkaNow] = l.commands[kafka]
 	l.commands[withFirstSegment] = l.commands[ours]
 	return l, version, nil
+}
+
+// startWithEarlyFencing uses the variable of --early-fencing, because an older baseline refuses the option.
+func startWithEarlyFencing(kstorage, config string) *exec.Cmd {
+	cmd := exec.Command(kstorage, "start", "--config", config)
+	cmd.Env = append(cmd.Environ(), "KSTORAGE_EARLY_FENCING=true")
+	return cmd
 }
 
 // allowLargeHeap is for a section whose metadata needs more than Kafka's default heap.

@@ -26,6 +26,8 @@ import (
 	"kstorage/interop/sweep"
 )
 
+const earlyFencing = "--early-fencing"
+
 // Parts of a controller's log.
 const (
 	portWatched = "Broker port watched for early fencing"
@@ -35,7 +37,7 @@ const (
 
 func TestEarlyFencingOfKilledBroker(t *testing.T) {
 	t.Parallel()
-	c := startWatchedCluster(t, 1, "SSL", defaultSession)
+	c := startWatchedCluster(t, 1, "SSL", defaultSession, earlyFencing)
 	b := c.addBroker()
 	c.startBroker(b)
 	c.awaitArmed()
@@ -71,10 +73,37 @@ func (c *watchedCluster) checkProbesAreQuiet(b *watchedBroker) {
 	}
 }
 
-// TestEarlyFencingFlag runs a light broker until it is probed, or with the flag for two session timeouts.
+// TestLeaderSurvivesShortCut cuts a running leader off for two seconds, with ports that refuse, as a restarting sidecar
+// does. Without an option it is not fenced, so it stays the leader, as under Kafka's controller.
+func TestLeaderSurvivesShortCut(t *testing.T) {
+	t.Parallel()
+	c := startWatchedCluster(t, 1, "PLAINTEXT", longSession)
+	leader := c.addBroker()
+	inbound, outbound := c.addSidecar(leader)
+	c.startBroker(leader)
+	c.await(leader.Node, started)
+	writes := c.startWrites(leader)
+	writes.awaitProgress()
+	time.Sleep(time.Until(c.quiet.Add(c.session))) // a new controller fences no broker early in any mode
+
+	inbound.stop()
+	outbound.stop()
+	time.Sleep(2 * time.Second)
+	inbound.start(t)
+	outbound.start(t)
+	writes.awaitProgress()
+
+	for _, line := range []string{"Broker fenced", portWatched} {
+		if strings.Contains(wholeLog(c.controllers[0].Process), line) {
+			t.Errorf("the controller has logged %q", line)
+		}
+	}
+}
+
+// TestEarlyFencingFlag runs a light broker until it is probed, or without the option for two session timeouts.
 func TestEarlyFencingFlag(t *testing.T) {
 	t.Parallel()
-	for off, flags := range map[bool][]string{false: nil, true: {"--no-early-fencing"}} {
+	for on, flags := range map[bool][]string{false: nil, true: {earlyFencing}} {
 		c := &watchedCluster{T: t}
 		c.controllers = harness.NewQuorum(t.TempDir(), 1, "broker.session.timeout.ms=500")
 		n := c.controllers[0]
@@ -82,9 +111,9 @@ func TestEarlyFencingFlag(t *testing.T) {
 		c.run(n, exec.Command(lab.kstorage, append([]string{"start", "-c", n.Config()}, flags...)...))
 		c.awaitActive(-1)
 		probed := func() bool { return strings.Contains(wholeLog(n.Process), portWatched) }
-		c.runLightBroker(func() bool { return probed() || (off && time.Since(c.quiet) > time.Second) })
-		if line := c.await(n, `Broker fenced.*`)[0]; off && (probed() || strings.Contains(line, fencedEarly)) {
-			t.Error("the flag has no effect")
+		c.runLightBroker(func() bool { return probed() || (!on && time.Since(c.quiet) > time.Second) })
+		if line := c.await(n, `Broker fenced.*`)[0]; !on && (probed() || strings.Contains(line, fencedEarly)) {
+			t.Error("early fencing is on without its option")
 		}
 	}
 }
@@ -124,7 +153,7 @@ func TestEarlyFencingUnderFaults(t *testing.T) {
 				sweep.Only(t)
 			}
 			t.Parallel()
-			startWatchedCluster(t, 3, protocol, longSession).causeFaults()
+			startWatchedCluster(t, 3, protocol, longSession, earlyFencing).causeFaults()
 		})
 	}
 }
@@ -202,7 +231,7 @@ func TestEarlyFencingAfterDeadHost(t *testing.T) {
 				sweep.Only(t)
 			}
 			t.Parallel()
-			startWatchedCluster(t, 1, "PLAINTEXT", longSession).failBothReplicas(crashes)
+			startWatchedCluster(t, 1, "PLAINTEXT", longSession, earlyFencing).failBothReplicas(crashes)
 		})
 	}
 }

@@ -25,6 +25,7 @@ const (
 type watchedCluster struct {
 	*testing.T
 	session     time.Duration // broker.session.timeout.ms
+	options     []string      // of start
 	settings    []string      // of all nodes
 	controllers harness.Quorum
 	ports       []int              // of the controllers
@@ -43,8 +44,10 @@ type watchedBroker struct {
 }
 
 // startWatchedCluster starts controllers whose listeners have a security protocol.
-func startWatchedCluster(t *testing.T, controllers int, protocol string, session time.Duration) *watchedCluster {
-	c := &watchedCluster{T: t, session: session, status: map[int]string{}}
+func startWatchedCluster(
+	t *testing.T, controllers int, protocol string, session time.Duration, options ...string,
+) *watchedCluster {
+	c := &watchedCluster{T: t, options: options, session: session, status: map[int]string{}}
 	c.settings, _ = mutualTLS(t)
 	c.settings = append(c.settings, noElections, fmt.Sprint("broker.session.timeout.ms=", session.Milliseconds()),
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,SASL:SASL_PLAINTEXT,CONTROLLER:"+protocol)
@@ -87,7 +90,8 @@ func (c *watchedCluster) run(n *harness.Node, cmd *exec.Cmd) {
 }
 
 func (c *watchedCluster) startController(n *harness.Node) {
-	c.run(n, exec.Command(lab.kstorage, "start", "-c", n.Config(), "--metrics-listen", c.status[n.ID]))
+	start := []string{"start", "-c", n.Config(), "--metrics-listen", c.status[n.ID]}
+	c.run(n, exec.Command(lab.kstorage, append(start, c.options...)...))
 	c.processes = append(c.processes, n.Process)
 }
 

@@ -46,5 +46,5 @@ func (c *securedCluster) readLogs(t *testing.T, controllers []*server, broker *s
 		standby.controllerAddress(), standby.id)
 	run(configTool, loggers+" --alter --add-config root=WARN", "Completed")
 	run(configTool, loggers+" --describe", "root=WARN")
-	logged(`msg="Broker fenced" broker=4 .*reason="(session expired|it has crashed)`)
+	logged(`msg="Broker fenced" broker=4 .*reason="session expired`)
 }

@@ -248,7 +248,10 @@ func runNode(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("%s is already running", name)
 	}
 	var env []string
-	for _, variable := range []string{"HOME", "PATH", "TMPDIR", "TZ", "GORACE", PowerDropped, "KSTORAGE_CONFIG"} {
+	for _, variable := range []string{
+		"HOME", "PATH", "TMPDIR", "TZ", "GORACE", PowerDropped,
+		"KSTORAGE_CONFIG", "KSTORAGE_EARLY_FENCING", "KSTORAGE_NO_EARLY_FENCING",
+	} {
 		env = append(env, variable+"="+ts.Getenv(variable))
 	}
 	log, err := os.OpenFile(ts.MkAbs(name+".log"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
