@@ -118,9 +118,28 @@ func accepts(name, text string, single bool) bool {
 	if name != s.name { // of a single listener
 		return single || forAll
 	}
-	isStore := strings.HasPrefix(name, "ssl.keystore.") || strings.HasPrefix(name, "ssl.truststore.") ||
-		name == "ssl.key.password" // these belong to a listener
-	return forAll || (single && !isStore && slices.Contains(changeablePerNode[:], name))
+	return forAll || (single && !isStore(name) && slices.Contains(changeablePerNode[:], name))
+}
+
+// isStore reports whether a setting is about a key store or a trust store. Only that of a listener can be dynamic.
+func isStore(name string) bool {
+	return strings.HasPrefix(name, "ssl.keystore.") || strings.HasPrefix(name, "ssl.truststore.") ||
+		name == "ssl.key.password"
+}
+
+// ConnectionOverrides returns the limits in a value of max.connections.per.ip.overrides by host, or nil if it is
+// invalid.
+func ConnectionOverrides(text string) map[string]int {
+	pairs, _ := parsePairs(text)
+	limits := map[string]int{}
+	for _, p := range pairs {
+		limit, err := javatext.ParseInt(p.value, 32)
+		if err != nil || !IsHost(p.name) {
+			return nil
+		}
+		limits[p.name] = int(limit)
+	}
+	return limits
 }
 
 // Entry is a configuration as clients see it.

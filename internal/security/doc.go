@@ -15,17 +15,17 @@
 //	-Djava.security.auth.login.config, -Djavax.net.ssl.trustStore[Password]        as defaults
 //	-Djava.security.krb5.*, -Dhttp[s].proxy*, Kafka's allowed URLs and files       of commands
 //
-// System properties come from KAFKA_OPTS and JAVA_TOOL_OPTIONS.
+// These system properties come from KAFKA_OPTS and JAVA_TOOL_OPTIONS.
 //
 // If Go's TLS cannot follow a setting exactly, the stricter choice applies. Connections do not use TLS 1.3 if
-// ssl.cipher.suites has only some of its suites, because Go would use all. Only if TLS 1.2 is impossible do they use
-// all, with a warning.
+// ssl.cipher.suites has only some of its suites, because Go would use all. If there is no stricter choice, as for the
+// JVM's revocation checks, a warning has the cause ErrNotEnforced.
 //
 // Package certpath verifies the certificates of peers, in both directions.
 //
-// A store is reloaded when its file has changed, and applies from the next connection on. There are no session tickets,
-// so each new connection is checked against the newest trust store. Open connections stay open. An unusable new file
-// changes nothing, nor does a key store that fails a check which the previous one passes.
+// A store is reloaded when its file or its settings have changed, and applies from the next connection on. There are no
+// session tickets, so each new connection is checked against the newest trust store. Open connections stay open. An
+// unusable new file changes nothing, nor does a key store that fails a check which the previous one passes.
 //
 // # Principals
 //

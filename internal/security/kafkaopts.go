@@ -3,9 +3,7 @@ package security
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"regexp"
-	"slices"
 	"strings"
 
 	"kstorage/internal/base/disk"
@@ -18,11 +16,20 @@ const javaToolOptions = "JAVA_TOOL_OPTIONS"
 // systemProperty is the value of a -DNAME=VALUE, and the variable that has it.
 type systemProperty struct{ value, variable string }
 
-// systemProperties returns the system properties of Kafka's JVM. Those of KAFKA_OPTS take precedence. Kafka's scripts
-// split that variable at blanks, whatever the quotes.
+// systemProperties returns the system properties from which kstorage takes settings.
 func systemProperties(get Lookup) map[string]systemProperty {
+	return propertiesOf(get, javaToolOptions, KafkaOptsKey)
+}
+
+// propertiesOf returns the system properties in variables. A later variable takes precedence. Kafka's scripts split
+// theirs at blanks, whatever the quotes.
+func propertiesOf(get Lookup, variables ...string) map[string]systemProperty {
 	properties := map[string]systemProperty{}
-	add := func(variable string, split func(string) []string) {
+	for _, variable := range variables {
+		split := quotedFields
+		if strings.HasPrefix(variable, "KAFKA_") {
+			split = strings.Fields
+		}
 		options, _, _ := get(variable)
 		for _, option := range split(options) {
 			if property, ok := strings.CutPrefix(option, "-D"); ok {
@@ -31,8 +38,6 @@ func systemProperties(get Lookup) map[string]systemProperty {
 			}
 		}
 	}
-	add(javaToolOptions, quotedFields)
-	add(KafkaOptsKey, strings.Fields)
 	return properties
 }
 
@@ -54,19 +59,6 @@ func quotedFields(text string) (fields []string) {
 		}
 	}
 	return append(fields, string(field))
-}
-
-// checkTLSProperties warns of the system properties that can restrict Java's TLS, and have no effect here.
-func checkTLSProperties(get Lookup, w *warnings) {
-	properties := systemProperties(get)
-	for _, name := range slices.Sorted(maps.Keys(properties)) {
-		if name == "java.security.properties" || name == "com.sun.net.ssl.checkRevocation" ||
-			strings.HasPrefix(name, "jdk.tls.") {
-			w.add("-D"+name+" has no effect on kstorage, which may accept connections that Kafka refuses",
-				properties[name].variable,
-				"restrict TLS with ssl.enabled.protocols and ssl.cipher.suites; revocation of certificates is not checked")
-		}
-	}
 }
 
 const jaasProperty = "java.security.auth.login.config"

@@ -75,8 +75,3 @@ func TestUndecodableJVMTrustStore(t *testing.T) {
 		checkProblem(t, err, "cannot use ssl.truststore")
 	}
 }
-
-func TestIgnoredTLSProperties(t *testing.T) {
-	c := newClient(t, "KAFKA_OPTS=-Xmx1g -Da=b -Dcom.sun.net.ssl.checkRevocation=true")
-	checkProblem(t, c.Warnings(), "-Dcom.sun.net.ssl.checkRevocation has no effect")
-}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"kstorage/internal/base/problem"
@@ -16,7 +17,7 @@ import (
 // Stores are the key store and the trust store of a listener, or of outgoing connections. Each is reloaded when its
 // file has changed, even if the other one is unusable. A nil *Stores has no certificate.
 type Stores struct {
-	get        Lookup
+	lookup     atomic.Pointer[Lookup] // see get; it changes only under mu
 	side       side
 	uses       []certpath.Use    // what peers may ask of a key, which must allow one of them
 	peers      []certpath.Peer   // the programs that must accept the keys, the most lenient first
@@ -41,19 +42,15 @@ type certificates struct {
 
 func openStores(get Lookup, of side, w *warnings) (*Stores, error) {
 	s := &Stores{
-		get:   get,
 		side:  of,
 		uses:  []certpath.Use{certpath.Any}, // a server may ask for no certificate
 		peers: []certpath.Peer{certpath.Kstorage, certpath.Kafka},
 	}
 	s.allowDNChanges, s.allowSANChanges = isTrue(get, "ssl.allow.dn.changes"), isTrue(get, "ssl.allow.san.changes")
+	s.lookup.Store(&get)
 	s.keys.path, _, _ = get("ssl.keystore.location")
-	s.trust.path, _, _ = get("ssl.truststore.location")
 	var ofJVM systemProperty
-	if inline, _, _ := get("ssl.truststore.certificates"); s.trust.path == "" && inline == "" {
-		ofJVM = systemProperties(get)[trustStoreProperty]
-		s.trust.path = ofJVM.value
-	}
+	s.trust.path, ofJVM = trustPath(get)
 	// The files are checked before they are read, so a change in between causes a reload later.
 	s.trust.changed()
 	s.keys.changed()
@@ -70,6 +67,47 @@ func openStores(get Lookup, of side, w *warnings) (*Stores, error) {
 	s.serverKeys = keysFor(certpath.Server, keys, roots)
 	warnOfPrincipals(s.newest.keys, s.keyStore(), w)
 	return s, errors.Join(trustErr, keysErr)
+}
+
+// trustPath returns the file of the trust store, and the system property that names it, if the settings do not.
+func trustPath(get Lookup) (path string, ofJVM systemProperty) {
+	path, _, _ = get("ssl.truststore.location")
+	if inline, _, _ := get("ssl.truststore.certificates"); path != "" || inline != "" {
+		return path, systemProperty{}
+	}
+	ofJVM = systemProperties(get)[trustStoreProperty]
+	return ofJVM.value, ofJVM
+}
+
+// get is the current Lookup.
+func (s *Stores) get(key string) (value, where string, ok bool) { return (*s.lookup.Load())(key) }
+
+// Reconfigure takes the settings of the stores from another Lookup. A store whose settings differ is reloaded, by the
+// rules for a changed file.
+func (s *Stores) Reconfigure(get Lookup) {
+	if s == nil {
+		return
+	}
+	differs := func(keys ...string) bool {
+		return slices.ContainsFunc(keys, func(key string) bool {
+			before, _, _ := s.get("ssl." + key)
+			after, _, _ := get("ssl." + key)
+			return before != after
+		})
+	}
+	s.mu.Lock()
+	if differs("truststore.location", "truststore.type", "truststore.password", "truststore.certificates") {
+		path, _ := trustPath(get)
+		s.trust = watchedFile{path: path, isStale: true}
+	}
+	if differs("keystore.location", "keystore.type", "keystore.password", "keystore.key", "keystore.certificate.chain",
+		"key.password") {
+		path, _, _ := get("ssl.keystore.location")
+		s.keys = watchedFile{path: path, isStale: true}
+	}
+	s.lookup.Store(&get)
+	s.mu.Unlock()
+	s.Reload()
 }
 
 func (c certificates) withKeys(keys []tls.Certificate) certificates {

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 
 	"kstorage/internal/base/disk"
@@ -30,6 +31,17 @@ func trustStore(get Lookup, w *warnings) (roots *certpath.Anchors, where string,
 	}
 	roots, err = s.anchors(entries, w)
 	return roots, s.where, err
+}
+
+// CheckTrustFile returns why the file of ssl.truststore.location is unusable, which another file can always cure. It
+// returns nil for settings that contradict each other. The error is a *problem.Problem.
+func CheckTrustFile(get Lookup) error {
+	_, err := openStore(get, "ssl.truststore", "ssl.truststore.certificates")
+	if _, isUnreadable := errors.AsType[*fs.PathError](err); err != nil && !isUnreadable {
+		return nil
+	}
+	_, _, err = trustStore(get, new(warnings))
+	return err
 }
 
 // anchors trusts the first certificate of each entry, as Java does. A bundle of CAs may have some that Go cannot read.

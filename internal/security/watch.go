@@ -14,6 +14,7 @@ const retryInterval = 5 * time.Second
 type watchedFile struct {
 	path    string      // "": the store has no file
 	seen    os.FileInfo // at the last check; nil: the file was missing
+	isStale bool        // the settings of the store have changed since the last check
 	failure string      // the last one that was reported; "": the file is in use
 	retryAt time.Time   // while failure is set, the file is read again from then on
 }
@@ -41,7 +42,8 @@ func (f *watchedFile) changed() bool {
 
 // reload calls read if that is due, and reports whether it has succeeded. report may be nil.
 func (f *watchedFile) reload(read func() error, report func(error)) bool {
-	changed := f.changed()
+	changed := f.changed() || f.isStale
+	f.isStale = false
 	if !changed && (f.failure == "" || time.Now().Before(f.retryAt)) {
 		return false
 	}

@@ -52,7 +52,8 @@ const (
 // are closed, and large requests are refused. Payloads take turns, on half of the processors too. Large responses are
 // built one at a time: see Builder.
 type Limits struct {
-	maxConnections, maxPerIP, maxPending int // never change; 0: no limit
+	admission atomic.Pointer[Admission]
+	pacer     pacer // for Admission.Total
 
 	mu          sync.Mutex
 	open        int              // the sum of host.open, and of perIP
@@ -81,7 +82,6 @@ type Limits struct {
 func NewLimits(maxConnections, maxPerIP int) *Limits {
 	halfOfProcessors := max(1, runtime.GOMAXPROCS(0)/2)
 	l := &Limits{
-		maxConnections: maxConnections, maxPerIP: maxPerIP, maxPending: maxPending,
 		perIP: map[string]int{}, hosts: map[string]*host{},
 		cpuSlots:  make(chan struct{}, halfOfProcessors),
 		buildSlot: make(chan struct{}, 1),
@@ -89,9 +89,11 @@ func NewLimits(maxConnections, maxPerIP int) *Limits {
 		roomSlot:  make(chan struct{}, 1),
 		turns:     turns{perQueue: halfOfProcessors, queues: map[queueKey]*turnQueue{}},
 	}
-	if maxConnections > 0 {
-		l.maxPending = min(maxPending, max(1, maxConnections/2))
+	a := Admission{Total: Quota{Connections: maxConnections}}
+	if maxPerIP > 0 {
+		a.PerIP = map[string]int{AnyIP: maxPerIP}
 	}
+	l.Admit(a)
 	return l
 }
 
@@ -143,9 +145,10 @@ func unlink(e *ring.Ring) { e.Prev().Unlink(1) }
 func (l *Limits) add(c *connection, prio priority) (victim *connection, ok bool) {
 	ip := hostOf(c.net.RemoteAddr())
 	network := networkOf(ip)
+	a := l.admission.Load()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.maxPerIP > 0 && l.perIP[ip] >= l.maxPerIP {
+	if l.perIP[ip] >= a.limitOf(ip) {
 		return nil, false
 	}
 	h := l.hosts[network]
@@ -161,9 +164,9 @@ func (l *Limits) add(c *connection, prio priority) (victim *connection, ok bool)
 	c.hostRetrySlot = h.retrySlot
 	l.addCount(&c.usage, 1)
 	switch {
-	case l.handshaking > l.maxPending:
+	case l.handshaking > a.maxPending():
 		victim = l.nextToEvict(pending)
-	case l.maxConnections > 0 && l.open > l.maxConnections:
+	case a.Total.Connections > 0 && l.open > a.Total.Connections:
 		victim = l.nextToEvict(idleAnonymous)
 	}
 	l.requeue(&c.usage, prio)

@@ -103,6 +103,7 @@ type Server struct {
 	tls      *tls.Config                      // nil: connections are not encrypted
 	log      *slog.Logger
 	limits   *Limits
+	pacer    pacer               // for the rate of this listener
 	decoding *semaphore.Weighted // of maxDecodingBytes
 
 	limitedLog limitedLog // for the lines that clients cause
@@ -176,6 +177,17 @@ func (s *Server) Serve(l net.Listener) error {
 
 // admit starts the goroutine of a new connection, if the limits allow it.
 func (s *Server) admit(c net.Conn) {
+	a := s.limits.admission.Load()
+	quota := a.Listeners[s.config.Listener]
+	if delay := max(s.limits.pacer.delay(a.Total.PerSecond), s.pacer.delay(quota.PerSecond)); delay > 0 {
+		Sleep(s.ctx, delay)
+	}
+	if quota.Connections > 0 && s.openConnections() >= quota.Connections {
+		s.limitedLog.print(slog.LevelWarn, "too many connections to this listener: refused a new one",
+			"remote", c.RemoteAddr(), "max.connections", quota.Connections)
+		c.Close()
+		return
+	}
 	own := &connection{server: s, net: c, raw: c}
 	own.builder.conn = own
 	if s.tls != nil {
@@ -189,13 +201,13 @@ func (s *Server) admit(c net.Conn) {
 	victim, ok := s.limits.add(own, prio)
 	if !ok {
 		s.limitedLog.print(slog.LevelInfo, "too many connections from one address",
-			"remote", c.RemoteAddr(), "max.connections.per.ip", s.limits.maxPerIP)
+			"remote", c.RemoteAddr(), "max.connections.per.ip", a.limitOf(hostOf(c.RemoteAddr())))
 		own.close()
 		return
 	}
 	if victim == own {
 		s.limitedLog.print(slog.LevelWarn, "too many connections in their handshake: refused a new one",
-			"remote", c.RemoteAddr(), "max.connections", s.limits.maxConnections)
+			"remote", c.RemoteAddr(), "max.connections", a.Total.Connections)
 		own.close()
 		return
 	}
@@ -205,7 +217,7 @@ func (s *Server) admit(c net.Conn) {
 			message = "too many unauthenticated connections: closed one for a new one"
 		}
 		s.limitedLog.print(slog.LevelWarn, message,
-			"remote", victim.net.RemoteAddr(), "new", c.RemoteAddr(), "max.connections", s.limits.maxConnections)
+			"remote", victim.net.RemoteAddr(), "new", c.RemoteAddr(), "max.connections", a.Total.Connections)
 		victim.evict()
 	}
 	s.mu.Lock()
@@ -230,6 +242,12 @@ func (s *Server) Suspend(on bool) {
 			c.evict()
 		}
 	}
+}
+
+func (s *Server) openConnections() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.connections)
 }
 
 // remove forgets a connection.

@@ -43,6 +43,9 @@ func Check(c *config.Config, localHostName func() string) (warnings []string, er
 	} else if logErr == nil {
 		stored.AdviseDeletion(disk.OS)
 		logWarnings, logErr = checkStoredMetadata(stored, &dirs)
+		if stored.Image != nil {
+			logErr = errors.Join(logErr, checkDynamicTrust(c, dynamicSettings(stored.Image, c)))
+		}
 		if !stored.Corrupt {
 			intact = &stored.Recovered
 		}

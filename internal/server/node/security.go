@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -41,14 +42,13 @@ func (n *node) warnOfOpenListener(l listen) {
 
 // watchCertificates logs when this node's certificates are about to expire, and when their files change. A node runs
 // for longer than many certificates are valid, so it checks the expiry each day.
-func (n *node) watchCertificates(ctx context.Context) {
+func (n *node) watchCertificates(ctx context.Context, changed <-chan struct{}) {
 	for _, warning := range problem.All(n.StatusAccess.Security().Warnings()) {
 		n.Log.Warn(warning.Error(), "of", "status page")
 	}
 	own := n.stores()
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
-	changed := n.logReloads(own)
 	watchers.Go(func() { reloadTogether(ctx, own, changed) })
 	watchers.Go(func() { n.watchTrustStores(ctx, own) })
 	for running := true; running; running = wire.Sleep(ctx, 24*time.Hour) {
@@ -61,11 +61,11 @@ func (n *node) watchCertificates(ctx context.Context) {
 }
 
 // logReloads logs the outcome of each reload from now on. The channel signals that a store has found a changed file.
-func (n *node) logReloads(own map[string]*security.Stores) <-chan struct{} {
+func (n *node) logReloads() <-chan struct{} {
 	changed := make(chan struct{}, 1)
-	for of, stores := range own {
+	for of, stores := range n.stores() {
 		warn := func(message string, err error) {
-			for _, line := range warningLines(n.Config, err) {
+			for _, line := range warningLines(n.currentConfig(), err) {
 				n.Log.Warn(message, "of", of, "error", line)
 			}
 		}
@@ -73,7 +73,7 @@ func (n *node) logReloads(own map[string]*security.Stores) <-chan struct{} {
 		stores.OnReload(func(err error) {
 			if err != nil {
 				warn("The certificates have changed, but cannot be used. The previous ones stay in use, "+
-					"but a restart will load the refused file", err)
+					"but a restart may load the refused file", err)
 			} else {
 				n.Log.Info("The certificates have changed and were reloaded", "of", of)
 			}
@@ -85,6 +85,9 @@ func (n *node) logReloads(own map[string]*security.Stores) <-chan struct{} {
 	}
 	return changed
 }
+
+// currentConfig returns the configuration from which the stores are read.
+func (n *node) currentConfig() *config.Config { return cmp.Or(n.withDynamicStores.Load(), n.Config) }
 
 // reloadTogether checks all stores when one has changed. They often share a file, and a voter may open no connection
 // until the next election, which is too late for a warning.
@@ -108,7 +111,7 @@ func (n *node) watchTrustStores(ctx context.Context, own map[string]*security.St
 		now := n.Now()
 		pause := 24 * time.Hour // a store may be replaced
 		for _, stores := range own {
-			for _, line := range outdatedLines(n.Config, stores, now, logged) {
+			for _, line := range outdatedLines(n.currentConfig(), stores, now, logged) {
 				n.Log.Warn(line)
 				logged = append(logged, line)
 			}
@@ -157,19 +160,25 @@ func (n *node) certificateExpiry() map[string]time.Time {
 }
 
 // securityWarnings returns a line for each security setting that does not have the effect that it suggests, and for
-// each fault of the node's own certificates.
-func securityWarnings(c *config.Config, s *settings) []string {
+// each fault of the node's own certificates. The error has the restrictions that the node cannot enforce.
+func securityWarnings(c *config.Config, s *settings) (lines []string, err error) {
 	all := []error{c.SecurityWarnings(), s.Rules.Warnings(), s.ToControllers.Warnings(), s.ToBrokers.Warnings()}
 	stores := []*security.Stores{s.ToControllers.Stores(), s.ToBrokers.Stores()}
 	for _, l := range s.Listeners {
 		all = append(all, l.Security.Warnings())
 		stores = append(stores, l.Security.Stores())
 	}
-	lines := warningLines(c, distinct(errors.Join(all...)))
+	for _, warning := range problem.All(distinct(errors.Join(all...))) {
+		if errors.Is(warning, security.ErrNotEnforced) {
+			err = errors.Join(err, warning)
+		} else {
+			lines = append(lines, warningLines(c, warning)...)
+		}
+	}
 	for _, each := range stores {
 		lines = append(lines, outdatedLines(c, each, time.Now(), lines)...)
 	}
-	return lines
+	return lines, err
 }
 
 // warningLines returns a line for each of the joined warnings, without secrets.

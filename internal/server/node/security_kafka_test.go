@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -161,8 +162,12 @@ func TestSecurityAsInKafka(t *testing.T) {
 		if !differs {
 			want = verdicts[c.name]
 		}
+		got, err := c.verdict(t)
+		if errors.Is(err, security.ErrNotEnforced) && strings.Contains(c.name, "TLS_AES_256_GCM_SHA384") {
+			continue // Go cannot offer only one of the suites of TLS 1.3
+		}
 		// A configuration that can never connect may be refused at once.
-		if got, err := c.verdict(t); got != want && (got != startRefused || want != noConnection || differs) {
+		if got != want && (got != startRefused || want != noConnection || differs) {
 			t.Errorf("%s: %s, expected %q: %v", c.name, got, want, err)
 		}
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -17,6 +18,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/security"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/memnet"
 	"kstorage/internal/testing/tier"
@@ -144,7 +146,7 @@ var quorumExamples = []string{
 	"SASL_SSL SCRAM-SHA-512 ScramLoginModule", "SASL_PLAINTEXT PLAIN JAAS file", "trust store of the JVM",
 	"ca-first.p12 trusts ca-first.p12", "two-keys.p12 trusts two-keys.p12", "peer-SHA1-3DES.pem trusts ca.pem",
 	"ssl.enabled.protocols=TLSv1.2,TLSv1.1,TLSv1 ssl.cipher.suites=",
-	"ssl.enabled.protocols=TLSv1.2,TLSv1.3 ssl.cipher.suites=TLS_DHE_RSA_WITH_AES_256_GCM_SHA384,TLS_AES_256_GCM_SHA384",
+	"ssl.enabled.protocols=TLSv1.2,TLSv1.3 ssl.cipher.suites=TLS_AES_256_GCM_SHA384,TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
 	"SSL ssl.trustmanager.algorithm=SunX509", "ssl.principal.mapping.rules=RULE:(?i)^cn=(.*)$/$1/U",
 	"SASL_SSL connections.max.reauth.ms=2592000000",
 }
@@ -159,7 +161,9 @@ func TestSecuredQuorums(t *testing.T) {
 		}
 	}
 	cases = slices.DeleteFunc(cases, func(c securityCase) bool {
-		connects := strings.HasPrefix(verdicts[c.name], "User:") && unlikeKafka[c.name] == ""
+		_, _, err := c.settings(t)
+		connects := strings.HasPrefix(verdicts[c.name], "User:") && unlikeKafka[c.name] == "" &&
+			!errors.Is(err, security.ErrNotEnforced)
 		return !slices.Contains(quorumExamples, c.name) && (os.Getenv("INTEROP_ALL") == "" || !connects)
 	})
 	for _, c := range cases {

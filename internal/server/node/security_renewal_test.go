@@ -129,7 +129,7 @@ func TestQuorumWithRenewalWithoutSignature(t *testing.T) {
 		ca := pki.Root("ca")
 		q := startTLSQuorum(t, ca, ca.Issue("node", voterHosts))
 		q.replace(q.keys, pki.JKS(ca.Issue("node", voterHosts, pki.OnlyEncipherment)))
-		q.checkLogs("a restart will load the refused file", 2)
+		q.checkLogs("a restart may load the refused file", 2)
 		q.roll()
 		q.checkLogs("Kafka would refuse", 4) // for each role, at the reload and at the start
 	})
@@ -143,7 +143,7 @@ func TestQuorumWithRenewalWithoutClientAuth(t *testing.T) {
 			keys := []*pki.Certificate{ca.Issue("node", voterHosts, pki.OnlyServer), ca.Issue("node", pki.OnlyClient)}
 			q := startTLSQuorum(t, ca, ca.Issue("node", voterHosts))
 			q.replace(q.keys, pki.JKS(keys[0]))
-			q.checkLogs("a restart will load the refused file", 1)
+			q.checkLogs("a restart may load the refused file", 1)
 			leader := q.awaitLeader(nil)
 			leader.stop()
 			leader.start()
@@ -152,7 +152,7 @@ func TestQuorumWithRenewalWithoutClientAuth(t *testing.T) {
 			q.replace(q.keys, pki.JKS(keys[first], keys[1-first]))
 			leader.awaitRegistration()
 			q.roll()
-			q.checkLogs("a restart will load the refused file", 1)
+			q.checkLogs("a restart may load the refused file", 1)
 		})
 	}
 }

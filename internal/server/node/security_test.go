@@ -38,7 +38,7 @@ ssl.keystore.password=changeit
 		n := &node{Options: Options{Log: slog.New(slog.NewTextHandler(&warned, nil)), Now: now}, settings: s}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		go n.watchCertificates(ctx)
+		go n.watchCertificates(ctx, nil)
 		for day, want := range []int{0, 1, 2} {
 			synctest.Wait()
 			if got := int(warned.Load()); got != want {

@@ -149,8 +149,9 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 		s.Warnings = append(s.Warnings,
 			fmt.Sprintf("%s has settings that kstorage ignores: %s", r.File, strings.Join(ignored, ", ")))
 	}
-	s.Warnings = append(s.Warnings, securityWarnings(c, &s)...)
-	return s, c.Conceal(distinct(r.errs))
+	warnings, notEnforced := securityWarnings(c, &s)
+	s.Warnings = append(s.Warnings, warnings...)
+	return s, c.Conceal(distinct(errors.Join(r.errs, notEnforced)))
 }
 
 // distinct leaves out problems that follow from an earlier one. Several listeners may share a wrong setting. And if the

@@ -1,0 +1,44 @@
+package security
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestRestrictingProperties(t *testing.T) {
+	file := func(text string) string {
+		path := filepath.Join(t.TempDir(), "java.security")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return `JDK_JAVA_OPTIONS="-Djava.security.properties==` + path + `"`
+	}
+	const suites = "KAFKA_OPTS=-Djdk.tls.server.cipherSuites=TLS_AES_256_GCM_SHA384"
+	for _, test := range []struct {
+		lines     []string
+		restricts bool
+	}{
+		{[]string{"KAFKA_OPTS=-Xmx1g -Da=b -Dcom.sun.net.ssl.checkRevocation=true"}, true},
+		{[]string{"KAFKA_JVM_PERFORMANCE_OPTS=-Dcom.sun.net.ssl.checkRevocation=TRUE"}, true},
+		{[]string{"KAFKA_OPTS=-Dcom.sun.net.ssl.checkRevocation=false"}, false},
+		{[]string{suites}, true},
+		{[]string{suites, "ssl.cipher.suites=TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"}, false},
+		{[]string{"JAVA_TOOL_OPTIONS=-Djdk.tls.namedGroups=secp384r1"}, true},
+		{[]string{"_JAVA_OPTIONS=-Djdk.tls.allowLegacyMasterSecret=false"}, true},
+		{[]string{"KAFKA_OPTS=-Djdk.tls.maxCertificateChainLength=2"}, true},
+		{[]string{"KAFKA_OPTS=-Djdk.tls.maxCertificateChainLength=15"}, false},
+		{[]string{"KAFKA_OPTS=-Djdk.tls.ephemeralDHKeySize=2048 -Djdk.tls.rejectClientInitiatedRenegotiation=true"}, false},
+		{[]string{"KAFKA_OPTS=-Djava.security.properties=no-such-file"}, false},
+		{[]string{file("networkaddress.cache.ttl=30")}, false},
+		{[]string{file("jdk.tls.disabledAlgorithms=SSLv3, TLSv1.1, RC4, \\\n DH keySize < 2048")}, false},
+		{[]string{file("jdk.tls.disabledAlgorithms=SSLv3, TLSv1.2")}, true},
+		{[]string{file("jdk.certpath.disabledAlgorithms=MD2, RSA keySize < 3072")}, true},
+	} {
+		warning := newClient(t, test.lines...).Warnings()
+		if errors.Is(warning, ErrNotEnforced) != test.restricts || (warning != nil) != test.restricts {
+			t.Errorf("%q: %v", test.lines, warning)
+		}
+	}
+}
