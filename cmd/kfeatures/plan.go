@@ -34,8 +34,8 @@ func (s *session) planCommand(cluster *cli.ClusterOptions) *urfave.Command {
 			s.TimeoutFlag(cluster),
 		},
 		Description: `The command prints the newest release that each node supports, the present and the new
-levels, what blocks the upgrade or is left out of it, how to fix that, and the command to run. It changes nothing. The exit code
-is 0 if it could make a plan, even if the upgrade is blocked.
+levels, what blocks the upgrade or is left out of it, how to fix that, and the command to run. It changes nothing. The
+exit code is 0 if it could make a plan, even if the upgrade is blocked.
 
 Through a controller, the command reads the registrations of all nodes from the metadata log, which needs the
 CLUSTER_ACTION permission. Through a broker, it cannot see the releases of controllers and of stopped brokers.
