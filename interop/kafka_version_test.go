@@ -88,6 +88,7 @@ func inDistribution(t *testing.T, jars string) formatter {
 func TestKafkaVersion(t *testing.T) {
 	t.Parallel()
 	for _, version := range testedKafkas(t) {
+		t.Run(version+" installed", func(t *testing.T) { formatBesideJar(t, version) })
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			older := engineOf(t, version)
