@@ -7,6 +7,15 @@ import (
 	"testing"
 )
 
+// ofJava25 has the lines of the JDK's own java.security.
+const ofJava25 = `jdk.certpath.disabledAlgorithms=MD2, MD5, SHA1 jdkCA & usage TLSServer, \
+    RSA keySize < 1024, DSA keySize < 1024, EC keySize < 224, \
+    SHA1 usage SignedJAR & denyAfter 2019-01-01
+jdk.tls.disabledAlgorithms=SSLv3, TLSv1, TLSv1.1, DTLSv1.0, RC4, DES, \
+    MD5withRSA, DSA,DiffieHellman, EC keySize < 224, 3DES_EDE_CBC, anon, NULL, \
+    ECDH, TLS_RSA_*, rsa_pkcs1_sha1 usage HandshakeSignature, \
+    ecdsa_sha1 usage HandshakeSignature, dsa_sha1 usage HandshakeSignature`
+
 func TestRestrictingProperties(t *testing.T) {
 	file := func(text string) string {
 		path := filepath.Join(t.TempDir(), "java.security")
@@ -33,6 +42,8 @@ func TestRestrictingProperties(t *testing.T) {
 		{[]string{"KAFKA_OPTS=-Djava.security.properties=no-such-file"}, false},
 		{[]string{file("networkaddress.cache.ttl=30")}, false},
 		{[]string{file("jdk.tls.disabledAlgorithms=SSLv3, TLSv1.1, RC4, \\\n DH keySize < 2048")}, false},
+		{[]string{file(ofJava25)}, false},
+		{[]string{file(ofJava25), "ssl.cipher.suites=TLS_RSA_WITH_AES_256_GCM_SHA384"}, true},
 		{[]string{file("jdk.tls.disabledAlgorithms=SSLv3, TLSv1.2")}, true},
 		{[]string{file("jdk.certpath.disabledAlgorithms=MD2, RSA keySize < 3072")}, true},
 	} {
