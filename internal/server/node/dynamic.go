@@ -25,12 +25,12 @@ const (
 	lookupPause   = time.Minute
 )
 
-// followDynamic applies the dynamic settings that protect a node: its stores, and its limits for connections. It closes
+// followDynamic applies the dynamic settings that protect a node: its stores, and its limits for connections. It calls
 // applied after the first time, and runs until ctx ends. Its error refuses the start.
 //
 // It begins when the node has caught up, as Kafka's controller does. What is on the disk may be outdated, and differ
 // between the voters, which would then not trust each other. With their files, they can always elect a leader again.
-func (n *node) followDynamic(ctx context.Context, applied chan<- struct{}) error {
+func (n *node) followDynamic(ctx context.Context, applied func()) error {
 	v := n.views.Load()
 	for !v.Loaded {
 		select {
@@ -44,20 +44,19 @@ func (n *node) followDynamic(ctx context.Context, applied chan<- struct{}) error
 	if err := checkDynamicTrust(n.Config, dynamic); err != nil {
 		return err
 	}
-	retryAt := n.applyDynamic(ctx, dynamic)
-	close(applied)
+	retry := n.applyDynamic(ctx, dynamic)
+	applied()
 	for wire.Sleep(ctx, dynamicPause) {
 		select {
 		case <-ctx.Done():
-			return nil
+		case <-retry:
+			retry = n.applyDynamic(ctx, dynamic)
 		case <-v.Replaced():
 			v = n.views.Load()
-		}
-		next := dynamicSettings(v.Image, n.Config)
-		isRetryDue := !retryAt.IsZero() && time.Now().After(retryAt)
-		if isRetryDue || !maps.Equal(next, dynamic) {
-			dynamic = next
-			retryAt = n.applyDynamic(ctx, dynamic)
+			if next := dynamicSettings(v.Image, n.Config); !maps.Equal(next, dynamic) {
+				dynamic = next
+				retry = n.applyDynamic(ctx, dynamic)
+			}
 		}
 	}
 	return nil
@@ -85,8 +84,8 @@ func checkDynamicTrust(file *config.Config, dynamic map[string]string) error {
 	return c.Conceal(errors.Join(errs...))
 }
 
-// applyDynamic returns when it must be called again with the same settings, or zero.
-func (n *node) applyDynamic(ctx context.Context, dynamic map[string]string) (retryAt time.Time) {
+// applyDynamic returns a channel that fires when it must be called again with the same settings, or nil.
+func (n *node) applyDynamic(ctx context.Context, dynamic map[string]string) (retry <-chan time.Time) {
 	s, c := &n.settings, n.Config.WithDynamicStores(dynamic)
 	n.withDynamicStores.Store(c)
 	for _, l := range s.Listeners {
@@ -99,9 +98,9 @@ func (n *node) applyDynamic(ctx context.Context, dynamic map[string]string) (ret
 	n.limits.Admit(admission)
 	if err != nil {
 		n.Log.Warn("A host of max.connections.per.ip.overrides has no address, so its limit does not apply yet", "error", err)
-		return time.Now().Add(lookupPause)
+		return time.After(lookupPause)
 	}
-	return time.Time{}
+	return nil
 }
 
 // admission returns the limits for new connections. The error is about the host names that it has left out.

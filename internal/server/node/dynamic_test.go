@@ -183,6 +183,21 @@ func TestDynamicLimitApplies(t *testing.T) {
 	})
 }
 
+// Voters that refuse each other have no leader, and so no new metadata that could cause the next lookup.
+func TestLookupIsRepeatedWithoutLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := pki.Root("ca")
+		q := startTLSQuorum(t, ca, ca.Issue("node", voterHosts))
+		q.alter("", "max.connections.per.ip.overrides=:9") // the empty name fails without a query
+		q.voters[1].stop()
+		q.voters[2].stop()
+		time.Sleep(2*lookupPause + time.Second)
+		if log := fmt.Sprint(&q.voters[0].log); strings.Count(log, "has no address") != 3 {
+			t.Errorf("expected three lookups:\n%s", log)
+		}
+	})
+}
+
 func TestAdmission(t *testing.T) {
 	s := mustLoadSettings(t, combined+"max.connections=50\nmax.connections.per.ip=5\n")
 	a, err := s.admission(t.Context(), nil)
