@@ -5,6 +5,7 @@ package examples
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"regexp"
 	"strings"
@@ -31,7 +32,11 @@ const secondCluster = "If the controllers have created a second cluster"
 func (s *site) requireBackup(heading string) {
 	s.Helper()
 	out := s.sh(s.blocks(heading)[0])
-	info, err := os.Stat(s.dir + "/metadata.backup")
+	backups, err := fs.Glob(os.DirFS(s.dir), "metadata-*.backup")
+	if err != nil || len(backups) != 1 {
+		s.Fatalf("backups: %v, %v", backups, err)
+	}
+	info, err := os.Stat(s.dir + "/" + backups[0])
 	s.must(err)
 	if !regexp.MustCompile(`(?m)^stdin: cluster .* topics=2,`).MatchString(out) || info.Mode().Perm() != 0o600 {
 		s.Fatalf("the backup has the mode %v:\n%s", info.Mode(), out)
