@@ -26,20 +26,27 @@ func Markdown(g *cli.Grammar) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s: commands and options\n\nMade from the help texts by `make docs`.\n", g.App.Name)
 	b.WriteString("An option that several commands share is explained at the first of them.\n")
+	fmt.Fprintf(&b, "With `--json` or `%s`, each command prints [JSON](scripting.md#json).\n", g.Variable("", "json"))
 	fmt.Fprintf(&b, "\n```\n%s```\n", g.Help(""))
 	explained := explainedOptions{}
 	for _, topic := range Topics(g) {
 		command := g.App.Name + " " + topic
-		help := explained.shorten(command, withoutHelp(g.Help(topic)))
+		help := explained.shorten(command, withoutUniversal(g.Help(topic)))
+		if strings.Contains(topic, " ") { // an action, which follows its command
+			help = commonOptions.ReplaceAllString(help, "")
+		}
 		fmt.Fprintf(&b, "\n## %s\n\n```\n%s```\n", command, help)
 	}
 	return b.String()
 }
 
-// withoutHelp removes the option --help, which the page has at its top, and a list of options that is then empty.
-func withoutHelp(help string) string {
-	help = regexp.MustCompile(`(?m)^  -h, --help\n.*\n`).ReplaceAllString(help, "")
-	return strings.Replace(help, "Options:\n\n", "", 1)
+var commonOptions = regexp.MustCompile(`\nOptions of all actions:\n(?:  .*\n)+`)
+
+// withoutUniversal removes --help and --json, which the page has at its top, and a list of options that is then empty.
+func withoutUniversal(help string) string {
+	help = regexp.MustCompile(`(?m)^  (-h, --help|--json)\n.*\n`).ReplaceAllString(help, "")
+	help = regexp.MustCompile(`(?m)^Options.*:\n(\n|\z)`).ReplaceAllString(help, "")
+	return strings.TrimRight(help, "\n") + "\n"
 }
 
 // explainedOptions has, for each option with its text, the first command that has it.
