@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -69,29 +68,19 @@ func (q Quorum) identify(ctx context.Context, timeout time.Duration) (identity, 
 func askIdentities(ctx context.Context, connect connector, addresses []string) []identity {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	all := make([]identity, len(addresses))
-	var requests sync.WaitGroup
-	for i, address := range addresses {
-		requests.Go(func() {
-			c := connect(address)
-			defer c.Close()
-			all[i] = askIdentity(ctx, c, address)
-			if all[i].err == nil {
-				time.AfterFunc(disagreementTimeout, cancel)
-			}
-		})
-	}
-	requests.Wait()
-	return all
-}
-
-func askIdentity(ctx context.Context, c *remote.Client, address string) identity {
-	id := identity{address: address}
-	id.clusterID, id.err = askClusterID(ctx, c)
-	if id.err == nil {
-		id.level, id.err = askLevel(ctx, c)
-	}
-	return id
+	return remote.AskAll(addresses, func(address string) identity {
+		c := connect(address)
+		defer c.Close()
+		id := identity{address: address}
+		id.clusterID, id.err = askClusterID(ctx, c)
+		if id.err == nil {
+			id.level, id.err = askLevel(ctx, c)
+		}
+		if id.err == nil {
+			time.AfterFunc(disagreementTimeout, cancel)
+		}
+		return id
+	})
 }
 
 func checkOneCluster(found []identity) error {

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,6 +14,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
 )
 
 // Reported is the result of a wait for levels.
@@ -205,16 +205,9 @@ func (f Features) checkMembers(ctx context.Context, n Node) error {
 	return nil
 }
 
-// checkNodes returns, for each node, an error unless it reports all levels. It asks all at once, so that a node that
-// hangs does not use up the time of the others.
+// checkNodes returns, for each node, an error unless it reports all levels.
 func (f Features) checkNodes(ctx context.Context, nodes []Node, levels []features.Level) []error {
-	errs := make([]error, len(nodes))
-	var requests sync.WaitGroup
-	for i, n := range nodes {
-		requests.Go(func() { errs[i] = f.checkNode(ctx, n, levels) })
-	}
-	requests.Wait()
-	return errs
+	return remote.AskAll(nodes, func(n Node) error { return f.checkNode(ctx, n, levels) })
 }
 
 func (f Features) checkNode(ctx context.Context, n Node, levels []features.Level) error {

@@ -5,7 +5,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,6 +12,7 @@ import (
 	"kstorage/internal/base/hostport"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
 )
 
 // throughBroker adds the nodes and partitions that a broker knows.
@@ -104,24 +104,19 @@ func (s *surveyor) findCaughtUpBroker(ctx context.Context, asked Node) (_ Node, 
 func (s *surveyor) firstCaughtUp(ctx context.Context, brokers []Node) (_ Node, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeFor(health.WatchTime))
 	defer cancel()
-	caughtUp := make([]bool, len(brokers))
-	var requests sync.WaitGroup
-	for i, broker := range brokers {
-		requests.Go(func() {
-			if _, err := s.cluster.discovery.checkEndpointType(ctx, broker); err != nil {
-				return
-			}
-			if err := s.cluster.discovery.checkForwardsQuorum(ctx, broker); err != nil {
-				return // its feature epoch is no offset
-			}
-			applied := s.awaitMetadata(ctx, broker, s.view.Watch.Last.HighWatermark)
-			caughtUp[i] = applied.IsYes()
-			if caughtUp[i] {
-				cancel()
-			}
-		})
-	}
-	requests.Wait()
+	caughtUp := remote.AskAll(brokers, func(broker Node) bool {
+		if _, err := s.cluster.discovery.checkEndpointType(ctx, broker); err != nil {
+			return false
+		}
+		if err := s.cluster.discovery.checkForwardsQuorum(ctx, broker); err != nil {
+			return false // its feature epoch is no offset
+		}
+		applied := s.awaitMetadata(ctx, broker, s.view.Watch.Last.HighWatermark)
+		if applied.IsYes() {
+			cancel()
+		}
+		return applied.IsYes()
+	})
 	first := slices.Index(caughtUp, true)
 	if first < 0 {
 		return Node{}, false

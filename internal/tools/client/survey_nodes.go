@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,18 +48,14 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 	v := s.view
 	ids := slices.Sorted(maps.Keys(s.addresses))
 	ids = slices.DeleteFunc(ids, func(id int32) bool { return !s.needs(v.Node(id)) })
-	reports := make([]nodeReport, len(ids))
-	var requests sync.WaitGroup
-	for i, id := range ids {
-		requests.Go(func() {
-			reports[i] = s.askNode(ctx, id)
-			// One lost request must not leave a feature out of an upgrade.
-			if s.Upgrade && reports[i].configs.IsUnknown() && !reports[i].refusesLogin {
-				reports[i] = s.askNode(ctx, id)
-			}
-		})
-	}
-	requests.Wait()
+	reports := remote.AskAll(ids, func(id int32) nodeReport {
+		r := s.askNode(ctx, id)
+		// One lost request must not leave a feature out of an upgrade.
+		if s.Upgrade && r.configs.IsUnknown() && !r.refusesLogin {
+			return s.askNode(ctx, id)
+		}
+		return r
+	})
 	for i, r := range reports {
 		n := v.Node(ids[i])
 		isOutdated := s.addRanges(n, r)

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"kstorage/internal/base/problem"
@@ -58,18 +57,13 @@ func lasting(judge unregisterJudge) unregisterJudge {
 func (s *surveyor) probeBroker(ctx context.Context, n *health.Node) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeFor(probeTimeout))
 	defer cancel()
-	n.BrokerProbes = make([]health.Probe, len(n.BrokerListeners))
-	var attempts sync.WaitGroup
-	for i, address := range n.BrokerListeners {
-		attempts.Go(func() {
-			p := health.Probe{NodeID: n.ID, Address: address, Outcome: health.NoResponse}
-			if conn, err := s.cluster.options.Dial(ctx, address); err != nil {
-				p.Outcome, p.Reason = dialOutcome(remote.ClassifyDial(err))
-			} else {
-				conn.Close()
-			}
-			n.BrokerProbes[i] = p
-		})
-	}
-	attempts.Wait()
+	n.BrokerProbes = remote.AskAll(n.BrokerListeners, func(address string) health.Probe {
+		p := health.Probe{NodeID: n.ID, Address: address, Outcome: health.NoResponse}
+		if conn, err := s.cluster.options.Dial(ctx, address); err != nil {
+			p.Outcome, p.Reason = dialOutcome(remote.ClassifyDial(err))
+		} else {
+			conn.Close()
+		}
+		return p
+	})
 }

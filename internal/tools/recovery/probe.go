@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"sync"
 	"time"
 
 	"kstorage/internal/base/evidence"
@@ -94,16 +93,12 @@ func (s *Survey) Probe(ctx context.Context, dial wire.DialFunc, o Options) Attem
 
 // connect adds an attempt for each address that has none yet. It tries all at once, because a dead host takes seconds.
 func (attempts Attempts) connect(ctx context.Context, dial wire.DialFunc, addresses []string) {
-	results := make([]Attempt, len(addresses))
-	var running sync.WaitGroup
-	for i, address := range addresses {
+	results := remote.AskAll(addresses, func(address string) Attempt {
 		if known, tried := attempts[address]; tried {
-			results[i] = known
-			continue
+			return known
 		}
-		running.Go(func() { results[i] = Connect(ctx, dial, address) })
-	}
-	running.Wait()
+		return Connect(ctx, dial, address)
+	})
 	for i, address := range addresses {
 		attempts[address] = results[i]
 	}
@@ -122,15 +117,13 @@ func (s *Survey) probeBrokers(ctx context.Context, dial wire.DialFunc, o Options
 func (c *Command) probeControllers(ctx context.Context, s *Survey, o Options) Attempts {
 	attempts := s.Probe(ctx, c.Dial, o)
 	addresses := s.controllerAddresses(o)
-	results := make([]Attempt, len(addresses))
-	var running sync.WaitGroup
-	for i, address := range addresses {
-		results[i] = attempts[address]
-		if results[i].Outcome == Accepted {
-			running.Go(func() { results[i].Empty = c.findEmptyVoter(ctx, address) })
+	results := remote.AskAll(addresses, func(address string) Attempt {
+		a := attempts[address]
+		if a.Outcome == Accepted {
+			a.Empty = c.findEmptyVoter(ctx, address)
 		}
-	}
-	running.Wait()
+		return a
+	})
 	for i, address := range addresses {
 		attempts[address] = results[i]
 	}
