@@ -39,7 +39,7 @@ func (s *session) fixUpgradeOfKafka(o *changeOptions, u levelUpdate) string {
 		return ""
 	}
 	return fmt.Sprintf("only kstorage nodes support metadata.version %v; to see the levels that this cluster supports, "+
-		"run: %v", versionIn(u.wanted), s.Connection().Kfeatures("plan"))
+		"run: %v", health.VersionIn(u.wanted), s.Connection().Kfeatures("plan"))
 }
 
 // kafkaCannotJoin names the cost of such a level.
@@ -56,8 +56,8 @@ func (s *session) warnIfKafkaCannotJoin(u levelUpdate) {
 	i := slices.Index(u.wanted, health.LevelOf(u.wanted, features.MetadataVersionName))
 	switch {
 	case u.MaybeDone:
-		s.Warn("the upgrade may have been committed, and " + s.kafkaCannotJoin(versionIn(u.wanted)))
+		s.Warn("the upgrade may have been committed, and " + s.kafkaCannotJoin(health.VersionIn(u.wanted)))
 	case u.Err == nil && u.Refused[i] == nil:
-		s.Warn(s.kafkaCannotJoin(versionIn(u.wanted)))
+		s.Warn(s.kafkaCannotJoin(health.VersionIn(u.wanted)))
 	}
 }

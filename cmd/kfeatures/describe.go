@@ -67,7 +67,7 @@ func (s *session) describe(ctx context.Context, o *describeOptions) error {
 	s.WarnAll(health.NewerWarnings(d.Levels))
 	if client.ExcludesKafka(d.Levels) {
 		s.Hint(fmt.Sprintf("%v is in effect, and the cluster id is committed: nodes announce this level by "+
-			"kstorage.cluster.id, which always stays at 0, and not by their SupportedMaxVersion.", versionIn(d.Levels)))
+			"kstorage.cluster.id, which always stays at 0, and not by their SupportedMaxVersion.", health.VersionIn(d.Levels)))
 	}
 	return err
 }

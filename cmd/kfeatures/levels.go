@@ -109,11 +109,6 @@ func (s *session) checkLevels(levels []features.Level) error {
 	return errors.Join(errs...)
 }
 
-// versionIn returns the metadata.version among the levels, or 0.
-func versionIn(levels []features.Level) features.MetadataVersion {
-	return features.MetadataVersion(health.LevelOf(levels, features.MetadataVersionName).Level)
-}
-
 func sortLevels(levels []features.Level) {
 	slices.SortFunc(levels, func(a, b features.Level) int { return strings.Compare(a.Name, b.Name) })
 }

@@ -78,7 +78,7 @@ func (s *session) plan(ctx context.Context, o *planOptions) error {
 	s.WarnAll(v.RegistrationWarnings(plan.Levels))
 	s.warnOfLeftOut(plan.LeftOut)
 	if client.ExcludesKafka(plan.Levels) && !client.ExcludesKafka(v.Levels) {
-		s.Warn(s.kafkaCannotJoin(versionIn(plan.Levels)))
+		s.Warn(s.kafkaCannotJoin(health.VersionIn(plan.Levels)))
 	}
 	command := s.nextCommand(o, plan)
 	return s.Result(planResult{Document: s.Document(), Plan: plan, Command: command}, s.planText(plan, command))

@@ -53,23 +53,23 @@ func (n *joiningNode) judgeNewCluster(view clusterView) *problem.Problem {
 	if overridden == "" || !isNew || n.Kstorage { // a kstorage broker stores no topics
 		return nil
 	}
-	setting := fmt.Sprintf("%s=%d", minInSyncKey, n.Config.Int(minInSyncKey))
-	command := shell.Program("kafka-configs.sh", shell.Option("--bootstrap-controller", view.leader)...)
+	cluster := shell.Option("--bootstrap-controller", view.leader)
 	if n.needsCredentials() {
-		command = command.With("--command-config", "CLIENT.properties")
+		cluster = append(cluster, "--command-config", "CLIENT.properties")
 	}
-	command = command.With("--alter", "--entity-type", "brokers", "--entity-default", "--add-config", setting)
+	wanted := fmt.Sprint(n.Config.Int(minInSyncKey))
 	return &problem.Problem{
-		What:  "the cluster to get " + setting,
+		What:  fmt.Sprintf("the cluster to get %s=%s", minInSyncKey, wanted),
 		Where: overridden,
-		Fix: "raise the cluster's value: " + command.String() +
+		Fix: "raise the cluster's value: " + health.SetMinISRCommand(cluster, wanted).String() +
 			"\nto keep the cluster's value instead, remove the setting from this broker, and run the command again",
 	}
 }
 
 func (n *joiningNode) warnOfMinInSync(image *metadata.Image) {
 	if overridden := overriddenMinInSync(n.Config, image); overridden != "" {
-		n.warn("%s; to raise that, run %v", overridden, health.SetMinISRCommand(fmt.Sprint(n.Config.Int(minInSyncKey))))
+		raise := health.SetMinISRCommand(shell.Target{"--bootstrap-server", "BROKER"}, fmt.Sprint(n.Config.Int(minInSyncKey)))
+		n.warn("%s; to raise that, run %v", overridden, raise)
 	}
 }
 
@@ -103,12 +103,7 @@ func judgeDefault(conf *config.Config, key string, ofLeader evidence.Value[int])
 
 // askSetting returns a number from the configuration of a controller.
 func askSetting(ctx context.Context, c *remote.Client, nodeID int32, key string) evidence.Value[int] {
-	q := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker,
-		ResourceName: strconv.Itoa(int(nodeID)),
-		ConfigNames:  []string{key},
-	}}}
-	r, err := c.Do(ctx, q)
+	r, err := c.Do(ctx, remote.NodeSettings(nodeID, key))
 	if err != nil {
 		return evidence.Missing[int]("%s", failureAt("the leader", err))
 	}

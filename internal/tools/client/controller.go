@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/google/uuid"
@@ -14,6 +13,7 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/remote"
 	"kstorage/metaprops"
 )
 
@@ -95,20 +95,8 @@ func ReadController(conf *config.Config, localHostName func() string) (v Control
 	}
 	v.DirectoryID = uuid.UUID(dir.Properties.DirectoryID)
 	v.ClusterID = dir.Properties.ClusterID
-	for _, l := range conf.AdvertisedControllerListeners {
-		if l.Port <= 0 || l.Port > math.MaxUint16 {
-			return v, &problem.Problem{
-				What: fmt.Sprintf("other nodes cannot connect to port %d of the controller listener %s", l.Port, l.Name),
-				Fix:  "set a port from 1 to 65535 in advertised.listeners",
-			}
-		}
-		e := raft.Endpoint{Listener: l.Name, Host: l.Host, Port: uint16(l.Port)}
-		if e.Host == "" {
-			e.Host = localHostName()
-		}
-		v.Endpoints = append(v.Endpoints, e)
-	}
-	return v, nil
+	v.Endpoints, err = remote.VoterEndpoints(conf, localHostName)
+	return v, err
 }
 
 // Voter returns the voter that the controller will be.

@@ -68,7 +68,7 @@ func (e *Elections) askMinimums(ctx context.Context, topics []string) map[string
 	}
 	minimums := map[string]int{}
 	for names := range slices.Chunk(topics, topicsPerRequest) {
-		response, err := ask[*kmsg.DescribeConfigsResponse](ctx, e.cluster, broker, topicMinimumsRequest(names))
+		response, err := ask[*kmsg.DescribeConfigsResponse](ctx, e.cluster, broker, topicSettings(names, minISRKey))
 		if err != nil {
 			break
 		}

@@ -58,13 +58,7 @@ func (c *Cluster) askUnclean(ctx context.Context, topics []string, found map[str
 	if err != nil {
 		return err
 	}
-	request := kmsg.NewPtrDescribeConfigsRequest()
-	for _, topic := range topics {
-		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{election.UncleanKey},
-		})
-	}
-	response, err := ask[*kmsg.DescribeConfigsResponse](ctx, c, n, request)
+	response, err := ask[*kmsg.DescribeConfigsResponse](ctx, c, n, topicSettings(topics, election.UncleanKey))
 	if err != nil {
 		return err
 	}

@@ -11,22 +11,17 @@ import (
 	"kstorage/internal/tools/health"
 )
 
-// versionIn returns the metadata.version among the levels, or 0.
-func versionIn(levels []features.Level) features.MetadataVersion {
-	return features.MetadataVersion(health.LevelOf(levels, features.MetadataVersionName).Level)
-}
-
 // ExcludesKafka reports whether the levels have a metadata.version at which Apache Kafka cannot join.
-func ExcludesKafka(levels []features.Level) bool { return versionIn(levels).SupportsClusterID() }
+func ExcludesKafka(levels []features.Level) bool { return health.VersionIn(levels).SupportsClusterID() }
 
 // DropsClusterID reports whether the wanted levels drop the cluster id from the metadata (KIP-1262).
 func DropsClusterID(present, wanted []features.Level) bool {
-	return versionIn(present).DropsClusterID(versionIn(wanted))
+	return health.VersionIn(present).DropsClusterID(health.VersionIn(wanted))
 }
 
 // mayDropClusterID reports whether they do so for any present levels.
 func mayDropClusterID(wanted []features.Level) bool {
-	version := versionIn(wanted)
+	version := health.VersionIn(wanted)
 	return version.WithClusterID().DropsClusterID(version)
 }
 

@@ -204,12 +204,8 @@ func (s *surveyor) askConfigs(ctx context.Context, n Node) evidence.Value[config
 }
 
 func configsRequest(id int32) kmsg.Request {
-	request := kmsg.NewPtrDescribeConfigsRequest()
+	request := remote.NodeSettings(id, minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey, unstableKey, listenersKey)
 	request.IncludeSynonyms = true
-	request.Resources = []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)),
-		ConfigNames: []string{minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey, unstableKey, listenersKey},
-	}}
 	return request
 }
 

@@ -105,7 +105,7 @@ func (s *surveyor) askTopicMinimums(ctx context.Context, broker Node, topics []t
 	}
 	var failed error
 	for names := range slices.Chunk(slices.Sorted(maps.Keys(wanted)), topicsPerRequest) {
-		response, err := ask[*kmsg.DescribeConfigsResponse](ctx, s.cluster, broker, topicMinimumsRequest(names))
+		response, err := ask[*kmsg.DescribeConfigsResponse](ctx, s.cluster, broker, topicSettings(names, minISRKey))
 		if err != nil {
 			return err
 		}
@@ -125,11 +125,12 @@ func (s *surveyor) askTopicMinimums(ctx context.Context, broker Node, topics []t
 	return nil
 }
 
-func topicMinimumsRequest(topics []string) *kmsg.DescribeConfigsRequest {
+// topicSettings returns the request for one setting of each topic.
+func topicSettings(topics []string, key string) *kmsg.DescribeConfigsRequest {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	for _, name := range topics {
 		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{minISRKey}})
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{key}})
 	}
 	return request
 }

@@ -93,7 +93,7 @@ func (r Raise) Run(ctx context.Context, c *Cluster, v *health.View) Outcome {
 // newRelease returns the metadata.version of the oldest release that can carry out the upgrade. It returns 0 if the
 // cluster has that level already, because every node then runs such a release.
 func (r Raise) newRelease(v *health.View) features.MetadataVersion {
-	needed := versionIn(r.Levels)
+	needed := health.VersionIn(r.Levels)
 	if slices.ContainsFunc(r.Levels, v.MakesDynamic) {
 		needed = max(needed, features.FirstWith(features.UpgradesQuorum))
 	}

@@ -26,11 +26,7 @@ func (v *View) NeedsLeadersFile() bool {
 }
 
 // SetMinISRCommand returns the command that sets the dynamic min.insync.replicas for all brokers.
-func SetMinISRCommand(value string) shell.Command {
-	return setMinISR(shell.Target{"--bootstrap-server", "BROKER"}, value)
-}
-
-func setMinISR(cluster shell.Target, value string) shell.Command {
+func SetMinISRCommand(cluster shell.Target, value string) shell.Command {
 	return shell.Program("kafka-configs.sh", cluster...).With("--alter",
 		"--entity-type", "brokers", "--entity-default", "--add-config", "min.insync.replicas="+value)
 }
@@ -119,7 +115,7 @@ func (v *View) minISRObstacle(l features.Level) string {
 		value, which = fmt.Sprint(c.present[0]), "set the present value"
 	}
 	return fmt.Sprintf("it %s; %sto enable the feature, first %s for all brokers: %v, then run: %v",
-		c.harm(), v.otherRoute(c), which, setMinISR(v.KafkaConnection, value), enable)
+		c.harm(), v.otherRoute(c), which, SetMinISRCommand(v.KafkaConnection, value), enable)
 }
 
 // isUniform reports whether all brokers are known to have the same value.

@@ -29,7 +29,7 @@ func (v *View) IfControllersServe(advice string) string {
 // NeedsRegistration reports whether an upgrade to these levels must first go to ControllerRegistration. The leader
 // would otherwise accept a level at which a standby controller of an older release exits.
 func (v *View) NeedsRegistration(levels []features.Level) bool {
-	version := features.MetadataVersion(LevelOf(levels, features.MetadataVersionName).Level)
+	version := VersionIn(levels)
 	return v.hidesControllers() && version > oldestRelease
 }
 

@@ -107,6 +107,11 @@ func (v *View) sortedNodes() []*Node {
 // Level returns the finalized level of a feature.
 func (v *View) Level(name string) features.Level { return LevelOf(v.Levels, name) }
 
+// VersionIn returns the metadata.version among the levels, or 0.
+func VersionIn(levels []features.Level) features.MetadataVersion {
+	return features.MetadataVersion(LevelOf(levels, features.MetadataVersionName).Level)
+}
+
 // LevelOf returns the level of a feature, or level 0 if levels lacks the feature.
 func LevelOf(levels []features.Level, name string) features.Level {
 	if i := slices.IndexFunc(levels, func(l features.Level) bool { return l.Name == name }); i >= 0 {

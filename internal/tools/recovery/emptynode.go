@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,6 +23,7 @@ import (
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/remote"
 	"kstorage/metaprops"
 )
 
@@ -67,20 +67,8 @@ func (n *emptyNode) voter(conf *config.Config, localHostName func() string) (raf
 		return raft.Voter{}, errFormattedMeanwhile
 	}
 	key := raft.ReplicaKey{NodeID: raft.NodeID(conf.NodeID), DirectoryID: uuid.UUID(n.files[i].Properties.DirectoryID)}
-	v := raft.Voter{Key: key, MaxKRaftVersion: 1}
-	for _, l := range conf.AdvertisedControllerListeners {
-		if l.Port < 1 || l.Port > math.MaxUint16 {
-			return raft.Voter{}, newProblem(
-				fmt.Sprintf("other nodes cannot connect to port %d of the controller listener %s", l.Port, l.Name), "",
-				"set a port from 1 to 65535 in advertised.listeners")
-		}
-		e := raft.Endpoint{Listener: l.Name, Host: l.Host, Port: uint16(l.Port)}
-		if e.Host == "" {
-			e.Host = localHostName()
-		}
-		v.Endpoints = append(v.Endpoints, e)
-	}
-	return v, nil
+	endpoints, err := remote.VoterEndpoints(conf, localHostName)
+	return raft.Voter{Key: key, MaxKRaftVersion: 1, Endpoints: endpoints}, err
 }
 
 var errFormattedMeanwhile = newProblem("another process has formatted the node", "",

@@ -284,24 +284,27 @@ func (p peer) hasLogIn(c *storedlog.Copy) bool {
 	return c.NodeID == p.nodeID && isWhole(c) && c.EndOffset > 0
 }
 
+// startStep starts a voter, after the command format unless it has its old disk.
+func (s *Survey) startStep(p peer, o Options, format string) Step {
+	switch {
+	case p.waitsEmpty(o.Attempts):
+		return Step{NodeID: p.nodeID, Text: p.stopWaitingText(), Command: format}
+	case s.hasDisk(p, o):
+		return Step{NodeID: p.nodeID, Text: p.oldDiskText()}
+	}
+	return Step{NodeID: p.nodeID, Text: p.formatText(), Command: format}
+}
+
 // dynamicSteps brings back one voter of a dynamic quorum.
 func (s *Survey) dynamicSteps(p peer, o Options, cluster shell.Target) []Step {
 	format := autoCommand(o.argumentsOf(p))
 	if !s.controllersServeTools() {
 		format = format.With(s.clusterIDOption()...)
 	}
-	start := Step{NodeID: p.nodeID}
-	switch {
-	case p.waitsEmpty(o.Attempts) && s.controllersServeTools():
+	start := s.startStep(p, o, format.String())
+	if p.waitsEmpty(o.Attempts) && s.controllersServeTools() {
 		start.Text = "Leave " + p.name() + " running. Its disk is empty, and it joins the cluster by itself."
-	case p.waitsEmpty(o.Attempts):
-		start.Text = p.stopWaitingText()
-		start.Command = format.String()
-	case s.hasDisk(p, o):
-		start.Text = p.oldDiskText()
-	default:
-		start.Text = p.formatText()
-		start.Command = format.String()
+		start.Command = ""
 	}
 	if o.AutoJoin {
 		start.Text += " Auto-join makes it a voter, except on Kafka before 4.2."
@@ -326,19 +329,7 @@ func (s *Survey) dynamicSteps(p peer, o Options, cluster shell.Target) []Step {
 // staticSteps brings back one voter of a static quorum. The last step waits for that voter, because two voters that
 // start empty together could elect a leader without any topics.
 func (s *Survey) staticSteps(p peer, o Options, cluster shell.Target) []Step {
-	formatCommand := s.formatCommand(o.argumentsOf(p))
-	start := Step{NodeID: p.nodeID}
-	switch {
-	case p.waitsEmpty(o.Attempts):
-		start.Text = p.stopWaitingText()
-		start.Command = formatCommand
-	case s.hasDisk(p, o):
-		start.Text = p.oldDiskText()
-	default:
-		start.Text = p.formatText()
-		start.Command = formatCommand
-	}
-	steps := []Step{start}
+	steps := []Step{s.startStep(p, o, s.formatCommand(o.argumentsOf(p)))}
 
 	// On a combined node, --auto asks the leader about lost replicas. It accepts only a leader with the node's own list
 	// of voters, and the recovered controller has another list until its restart.

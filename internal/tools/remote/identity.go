@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -176,13 +175,7 @@ func (c *Client) askNodeID(ctx context.Context, m Member, t EndpointType) (bool,
 			return err == nil && q.LeaderID == m.ID, err
 		}
 	}
-	q := kmsg.NewPtrDescribeConfigsRequest()
-	q.Resources = []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker,
-		ResourceName: strconv.Itoa(int(m.ID)),
-		ConfigNames:  []string{"node.id"},
-	}}
-	r, err := c.Do(ctx, q)
+	r, err := c.Do(ctx, NodeSettings(m.ID, "node.id"))
 	if err != nil {
 		return false, err
 	}

@@ -2,11 +2,15 @@ package remote
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"slices"
 	"time"
 
 	"kstorage/internal/base/hostport"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
+	"kstorage/internal/kraft/raft"
 	"kstorage/internal/security"
 )
 
@@ -45,4 +49,22 @@ func CertificateWarnings(conf *config.Config, settings *security.Client) (warnin
 		warnings = append(warnings, conf.Conceal(outdated).Error())
 	}
 	return warnings
+}
+
+// VoterEndpoints returns the endpoints that a controller advertises. One without a host gets localHostName.
+func VoterEndpoints(conf *config.Config, localHostName func() string) (endpoints []raft.Endpoint, err error) {
+	for _, l := range conf.AdvertisedControllerListeners {
+		if l.Port < 1 || l.Port > math.MaxUint16 {
+			return nil, &problem.Problem{
+				What: fmt.Sprintf("other nodes cannot connect to port %d of the controller listener %s", l.Port, l.Name),
+				Fix:  "set a port from 1 to 65535 in advertised.listeners",
+			}
+		}
+		e := raft.Endpoint{Listener: l.Name, Host: l.Host, Port: uint16(l.Port)}
+		if e.Host == "" {
+			e.Host = localHostName()
+		}
+		endpoints = append(endpoints, e)
+	}
+	return endpoints, nil
 }

@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -117,4 +118,11 @@ func (c *Client) Probe(ctx context.Context, own rendezvous.Status, clusterID *st
 		return Probed{}, &Failure{Cause: Corrupt, Reason: err.Error(), Final: true, Err: err}
 	}
 	return Probed{Running: decoded.(*raft.FetchResponse)}, nil
+}
+
+// NodeSettings returns the request for some settings of one broker or controller.
+func NodeSettings(id int32, keys ...string) *kmsg.DescribeConfigsRequest {
+	return &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)), ConfigNames: keys,
+	}}}
 }
