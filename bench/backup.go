@@ -3,7 +3,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -11,10 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
-
 	"kstorage/internal/kraft/raft"
-	"kstorage/internal/testing/cluster"
 )
 
 const (
@@ -66,15 +62,11 @@ func (m *million) fillForBackup() error {
 }
 
 func (m *million) backupRound(all *figures) error {
-	began := time.Now()
-	if err := m.node.start(); err != nil {
-		return err
-	}
 	defer m.node.Kill()
-	if err := m.node.until(m.node.registerBroker); err != nil {
+	startTime, err := m.node.startUntil(m.node.registerBroker)
+	if err != nil {
 		return err
 	}
-	startTime := time.Since(began)
 	startPeak, err := peak(m.node.PID())
 	if err != nil {
 		return err
@@ -152,27 +144,8 @@ func (m *million) surveyRounds(all *figures) error {
 
 // fetchAsBrokers follows the log from its end, with the id of each registered broker.
 func (m *million) fetchAsBrokers() (*observers, error) {
-	id := clusterID
-	fetch := raft.FetchRequest{
-		ClusterID: &id, MaxWaitMillis: fetchWait, MaxBytes: raft.DefaultConfig().FetchMaxBytes, HighWatermark: raft.Unknown,
-	}
-	err := errors.Join(m.node.until(m.node.registerBroker), m.node.until(func(ctx context.Context) error {
-		q, err := cluster.DescribeQuorum(ctx, m.node.client)
-		if err == nil {
-			fetch.FetchOffset, fetch.Epoch = raft.Offset(q.HighWatermark), raft.Epoch(q.LeaderEpoch)
-		}
-		return err
-	}))
-	if err != nil {
+	if err := m.node.until(m.node.registerBroker); err != nil {
 		return nil, err
 	}
-	fetch.LastFetchedEpoch = fetch.Epoch
-	brokers := &observers{ended: make(chan error, m.dataset.brokers), closing: make(chan struct{})}
-	for _, b := range m.dataset.members() {
-		fetch.Replica = raft.ReplicaKey{NodeID: raft.NodeID(b.ID), DirectoryID: uuid.New()}
-		o := &observer{fetch: fetch}
-		brokers.all = append(brokers.all, o)
-		brokers.running.Go(func() { brokers.ended <- o.run(m.node.Address, brokers.closing) })
-	}
-	return brokers, brokers.await(int64(fetch.FetchOffset))
+	return observe(m.node, firstBroker, m.dataset.brokers, func(raft.Batch) error { return nil })
 }

@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -251,17 +250,15 @@ func (f *fleet) restart() (time.Duration, error) {
 		b.silence(true)
 	}
 	f.leader.Kill()
-	began := time.Now()
-	if err := f.leader.start(); err != nil {
-		return 0, err
-	}
-	err := f.leader.until(func(ctx context.Context) error {
+	took, err := f.leader.startUntil(func(ctx context.Context) error {
 		_, err := f.brokers[0].heartbeat(ctx, false)
 		return err
 	})
-	took := time.Since(began)
+	if err != nil {
+		return 0, err
+	}
 	for _, b := range f.brokers {
 		b.silence(false)
 	}
-	return took, errors.Join(err, f.await())
+	return took, f.await()
 }

@@ -21,7 +21,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
 	"kstorage/internal/testing/cluster"
@@ -123,6 +122,16 @@ func (n *node) start() error {
 		return err
 	}
 	return n.Run(cmd)
+}
+
+// startUntil starts the node, and returns the time until done returns nil.
+func (n *node) startUntil(done func(context.Context) error) (time.Duration, error) {
+	began := time.Now()
+	if err := n.start(); err != nil {
+		return 0, err
+	}
+	err := n.until(done)
+	return time.Since(began), err
 }
 
 // kill sends SIGKILL and does not wait.
@@ -233,10 +242,7 @@ func sendRegistration(ctx context.Context, client *wire.Client, q *kmsg.BrokerRe
 		return 0, err
 	}
 	response := r.(*kmsg.BrokerRegistrationResponse)
-	if response.ErrorCode != 0 {
-		return 0, fmt.Errorf("BrokerRegistration: %s", errorcode.Name(response.ErrorCode))
-	}
-	return response.BrokerEpoch, nil
+	return response.BrokerEpoch, failed(r, response.ErrorCode)
 }
 
 func without(nodes []*node, gone *node) []*node {

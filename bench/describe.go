@@ -21,10 +21,7 @@ func measureDescribe(l *lab) ([]*figure, error) {
 		return nil, err
 	}
 	defer removeAll(nodes)
-	if err := nodes[0].start(); err != nil {
-		return nil, err
-	}
-	if err := nodes[0].untilActive(); err != nil {
+	if _, err := nodes[0].startUntil(nodes[0].active); err != nil {
 		return nil, err
 	}
 	once := func(s system) (time.Duration, error) {

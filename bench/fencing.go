@@ -81,7 +81,7 @@ type fencingTimes struct {
 
 func (f *fleet) observeFencing(b *lightBroker) (took fencingTimes, err error) {
 	var changes partitionChanges
-	o, err := observe(f.leader, 1, changes.read)
+	o, err := observe(f.leader, firstObserver, 1, changes.read)
 	if err != nil {
 		return took, err
 	}

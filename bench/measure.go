@@ -36,12 +36,7 @@ func measureStart(l *lab) ([]*figure, error) {
 			return 0, err
 		}
 		defer removeAll(nodes)
-		began := time.Now()
-		if err := nodes[0].start(); err != nil {
-			return 0, err
-		}
-		err = nodes[0].untilActive()
-		return time.Since(began), err
+		return nodes[0].startUntil(nodes[0].active)
 	}
 	return []*figure{f}, f.measureCold(startRounds, once)
 }

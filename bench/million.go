@@ -180,10 +180,7 @@ func (m *million) in(dir, name string) string {
 
 // begin creates the cluster with kstorage and keeps its data. The log then has a few records.
 func (m *million) begin() (err error) {
-	if err := m.node.start(); err != nil {
-		return err
-	}
-	if err := m.node.untilActive(); err != nil {
+	if _, err := m.node.startUntil(m.node.active); err != nil {
 		return err
 	}
 	m.node.Kill()
@@ -261,15 +258,12 @@ func (m *million) measure(
 		}
 		syscall.Sync() // the node must not wait for these writes
 		m.node.command = m.lab.commands[s]
-		began := time.Now()
-		if err := m.node.start(); err != nil {
-			return err
-		}
 		defer m.node.Kill()
-		if err := m.node.until(m.node.registerBroker); err != nil {
+		took, err := m.node.startUntil(m.node.registerBroker)
+		if err != nil {
 			return err
 		}
-		f.time.add(s, time.Since(began).Seconds())
+		f.time.add(s, took.Seconds())
 		cpu, err := m.node.cpuTime()
 		if err != nil {
 			return err

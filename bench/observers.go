@@ -76,16 +76,16 @@ type observers struct {
 	closing chan struct{}
 }
 
-// observe connects count observers to the leader at once. It returns when all know of all earlier commits.
-// With read, they skip those commits, and call it for each later batch.
-func observe(leader *node, count int, read func(raft.Batch) error) (*observers, error) {
+// observe connects count observers to the leader at once, with ids from first on. It returns when all know of all
+// earlier commits. With read, they skip those commits, and call it for each later batch.
+func observe(leader *node, first, count int, read func(raft.Batch) error) (*observers, error) {
 	committed, epoch, err := leader.committed()
 	if err != nil {
 		return nil, err
 	}
 	all := &observers{ended: make(chan error, count), closing: make(chan struct{})}
 	for i := range count {
-		key := raft.ReplicaKey{NodeID: raft.NodeID(firstObserver + i), DirectoryID: uuid.New()}
+		key := raft.ReplicaKey{NodeID: raft.NodeID(first + i), DirectoryID: uuid.New()}
 		o := &observer{fetch: firstFetch(key, epoch)}
 		if read != nil {
 			o.read, o.fetch.FetchOffset, o.fetch.LastFetchedEpoch = read, committed, epoch
@@ -385,7 +385,7 @@ func (l *lab) observed(s system, voters int, add func(name, unit string, limit, 
 	time.Sleep(time.Second) // for work that a node does after its start
 
 	began := time.Now()
-	all, err := observe(leader, observerCount, nil)
+	all, err := observe(leader, firstObserver, observerCount, nil)
 	if err != nil {
 		return err
 	}

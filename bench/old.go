@@ -48,19 +48,15 @@ func measureRestart(l *lab) ([]*figure, error) {
 	}
 	return []*figure{f}, f.measureCold(restartRounds, func(s system) (time.Duration, error) {
 		n := controllers[s]
-		began := time.Now()
-		if err := n.start(); err != nil {
+		took, err := n.startUntil(n.commit)
+		if err != nil {
 			return 0, err
 		}
-		if err := n.until(n.commit); err != nil {
-			return 0, err
-		}
-		took := time.Since(began)
 		if end, _, err := n.committed(); err != nil || int64(end) < oldLogLength() {
 			return 0, errors.Join(err, fmt.Errorf("%s has a log that ends at offset %d", s, end))
 		}
 		n.Signal(syscall.SIGTERM)
-		_, err := n.End()
+		_, err = n.End()
 		return took, err
 	})
 }

@@ -18,14 +18,11 @@ const (
 
 // measureFleet starts a cluster with light brokers and calls measure.
 func (l *lab) measureFleet(s system, controllers int, measure func(*fleet) error) error {
-	nodes, err := l.newCluster(s, controllers)
+	nodes, err := l.startCluster(s, controllers)
 	if err != nil {
 		return err
 	}
 	defer removeAll(nodes)
-	if err := startAll(nodes); err != nil {
-		return err
-	}
 	leader, err := caughtUp(nodes)
 	if err != nil {
 		return err
