@@ -236,7 +236,7 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 	if s.Upgrade && s.view.Node(q.LeaderID).Newest.IsUnknown() {
 		s.cluster.Features().askLeaderRelease(ctx, s.view)
 	}
-	if s.Upgrade && !s.cluster.options.Controllers && s.view.NeedsLeadersFile() {
+	if s.Upgrade && s.Settings && !s.cluster.options.Controllers && s.view.NeedsLeadersFile() {
 		s.addLeadersFile(ctx)
 	}
 	return nil
