@@ -36,25 +36,27 @@ func (i installation) run(args ...string) (exit int, stderr string) {
 // Kafka 3.9 accepts both settings, and Kafka 4.4 neither.
 func TestSettingsOfAnotherRelease(t *testing.T) {
 	t.Parallel()
-	exits := map[installation]int{
-		{calledAs: besideJars, jar: "3.9.1"}:        0,
-		{calledAs: besideJars, jar: "6.9.0"}:        0,
-		{calledAs: "kstorage", kafkaVersion: "3.9"}: 0,
-		{calledAs: besideJars, jar: "4.4.0"}:        1,
-		{calledAs: "kstorage", kafkaVersion: "4.4"}: 1,
-		{calledAs: "kstorage", jar: "3.9.1"}:        1,
-		{calledAs: "kafka-storage.sh"}:              1,
+	exits := map[installation]struct{ format, info int }{
+		{calledAs: besideJars, jar: "3.9.1"}:        {0, 0},
+		{calledAs: besideJars, jar: "6.9.0"}:        {0, 0},
+		{calledAs: "kstorage", kafkaVersion: "3.9"}: {0, 0},
+		{calledAs: besideJars, jar: "4.4.0"}:        {1, 1},
+		{calledAs: "kstorage", kafkaVersion: "4.4"}: {1, 1},
+		{calledAs: "kstorage", jar: "3.9.1"}:        {0, 1}, // with a cluster id, format writes the files for that jar
+		{calledAs: "kafka-storage.sh"}:              {1, 1},
 	}
 	for _, setting := range []string{"advertised.listeners=PLAINTEXT://localhost:9092,", "log.segment.bytes=102400"} {
 		key, _, _ := strings.Cut(setting, "=")
 		for machine, want := range exits {
 			file := filepath.Join(t.TempDir(), "server.properties")
 			writeStaticNode(t, file, setting)
-			for _, args := range [][]string{{"format", "-c", file, "-t", "Wq9rPWnzQ4uv0sRyMKXc1w"}, {"info", "-c", file}} {
+			expect := func(want int, args ...string) {
 				if exit, stderr := machine.run(args...); exit != want || !strings.Contains(stderr, key) {
 					t.Errorf("%s with %s on %+v: exit code %d, want %d\n%s", args[0], setting, machine, exit, want, stderr)
 				}
 			}
+			expect(want.format, "format", "-c", file, "-t", "Wq9rPWnzQ4uv0sRyMKXc1w")
+			expect(want.info, "info", "-c", file)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/tier"
 )
 
 // markedSecret is each secret of the scripts in testdata/script/private. In base64, it is bWFya2VkU2VjcmV0.
@@ -23,6 +24,7 @@ const markedSecret = "markedSecret"
 
 // TestSecretsStayPrivate runs scripts that begin with the snapshot "seed", which has each kind of secret.
 func TestSecretsStayPrivate(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	self, err := os.Executable()
 	must(t, err)
