@@ -51,13 +51,11 @@ func addProcesses(v *health.View, partitions []election.Partition) {
 		for i, r := range p.Replicas {
 			if !v.Node(r.Broker).Unfenced.IsYes() {
 				p.Replicas[i].Fetches = v.Watch.IsUp(r.Broker)
-				p.Replicas[i].IsController = isController(v, r.Broker)
+				p.Replicas[i].IsController = v.Votes(r.Broker) || v.Node(r.Broker).Controller.IsYes()
 			}
 		}
 	}
 }
-
-func isController(v *health.View, id int32) bool { return v.Votes(id) || v.Node(id).Controller.IsYes() }
 
 func onlineAmong(partitions iter.Seq[*health.Partition]) iter.Seq2[election.Key, metadata.Brokers] {
 	return func(yield func(election.Key, metadata.Brokers) bool) {

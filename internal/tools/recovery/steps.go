@@ -240,20 +240,6 @@ func (p peer) name() string {
 	return fmt.Sprintf("node %d on %s", p.nodeID, host)
 }
 
-// formatText says how to bring back a controller whose disk is unknown. It never says to delete an intact log, because
-// that log may have records which the recovery lacks.
-func (p peer) formatText() string {
-	return "Give " + p.name() + " an empty metadata directory, unless its log is intact. " + formatAndStart
-}
-
-const formatAndStart = "Run this command there as the user of its service, and then start the node."
-
-func (p peer) stopWaitingText() string {
-	return "Stop " + p.name() + " if --auto still waits there. " + formatAndStart
-}
-
-func (p peer) oldDiskText() string { return "Start " + p.name() + " on its old disk." }
-
 // argumentsOf returns the options that give a command the configuration of another node. Nodes usually have their files
 // at the same path. But a digit in the path may be the node id, and an override may be for this node only. In these
 // cases, the result has a placeholder.
@@ -284,15 +270,18 @@ func (p peer) hasLogIn(c *storedlog.Copy) bool {
 	return c.NodeID == p.nodeID && isWhole(c) && c.EndOffset > 0
 }
 
-// startStep starts a voter, after the command format unless it has its old disk.
+// startStep starts a voter, after the command format unless it has its old disk. It never says to delete an intact log,
+// because that log may have records which the recovery lacks.
 func (s *Survey) startStep(p peer, o Options, format string) Step {
+	const formatAndStart = "Run this command there as the user of its service, and then start the node."
+	text := "Give " + p.name() + " an empty metadata directory, unless its log is intact. "
 	switch {
 	case p.waitsEmpty(o.Attempts):
-		return Step{NodeID: p.nodeID, Text: p.stopWaitingText(), Command: format}
+		text = "Stop " + p.name() + " if --auto still waits there. "
 	case s.hasDisk(p, o):
-		return Step{NodeID: p.nodeID, Text: p.oldDiskText()}
+		return Step{NodeID: p.nodeID, Text: "Start " + p.name() + " on its old disk."}
 	}
-	return Step{NodeID: p.nodeID, Text: p.formatText(), Command: format}
+	return Step{NodeID: p.nodeID, Text: text + formatAndStart, Command: format}
 }
 
 // dynamicSteps brings back one voter of a dynamic quorum.
