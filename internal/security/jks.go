@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"unicode/utf16"
+
+	"github.com/twmb/franz-go/pkg/kbin"
 )
 
 // The format of JKS and JCEKS. Numbers are big-endian. A text follows its length in two bytes, other data in four.
@@ -31,33 +33,34 @@ func readJKS(data []byte, password string) ([]entry, error) {
 		return nil, errJKS
 	}
 	body, sum := data[:len(data)-sha1.Size], data[len(data)-sha1.Size:]
-	c := jksCursor{rest: body}
-	c.number(4) // the magic
-	version := c.number(4)
-	count := c.number(4)
+	r := kbin.Reader{Src: body}
+	text := func() string { return string(r.Span(int(r.Uint16()))) }
+	field := func() []byte { return r.Span(int(r.Int32())) }
+	r.Span(len(jksMagic))
+	version := r.Uint32()
 	var entries []entry
-	for i := uint64(0); i < count && c.err == nil; i++ {
-		tag := c.number(4)
-		e := entry{alias: string(c.bytes(2))}
-		c.number(8)
-		certificates := uint64(1)
+	for count := r.Uint32(); count > 0 && r.Ok(); count-- {
+		tag := r.Uint32()
+		e := entry{alias: text()}
+		r.Int64() // the time
+		certificates := uint32(1)
 		switch tag {
 		case jksKeyTag:
-			e.key, e.encrypted = c.bytes(4), true
-			certificates = c.number(4)
+			e.key, e.encrypted = field(), true
+			certificates = r.Uint32()
 		case jksCertTag:
 		default:
 			return nil, errors.New("it is corrupt, or it is a JCEKS store with a secret key, which is not supported")
 		}
-		for j := uint64(0); j < certificates && c.err == nil; j++ {
+		for ; certificates > 0 && r.Ok(); certificates-- {
 			if version > 1 {
-				c.bytes(2)
+				text()
 			}
-			e.chain = append(e.chain, c.bytes(4))
+			e.chain = append(e.chain, field())
 		}
 		entries = append(entries, e)
 	}
-	if c.err != nil || len(c.rest) > 0 {
+	if !r.Ok() || len(r.Src) > 0 {
 		return nil, errJKS
 	}
 	want := sha1.Sum(append(append(utf16Bytes(password), "Mighty Aphrodite"...), body...))
@@ -92,36 +95,6 @@ func decryptJKS(encrypted []byte, password string) ([]byte, error) {
 
 // utf16Bytes returns a password in UTF-16.
 func utf16Bytes(password string) []byte {
-	var out []byte
-	for _, unit := range utf16.Encode([]rune(password)) {
-		out = binary.BigEndian.AppendUint16(out, unit)
-	}
+	out, _ := binary.Append(nil, binary.BigEndian, utf16.Encode([]rune(password))) // the type has a fixed size
 	return out
 }
-
-// jksCursor reads a store, and remembers if it ended too early.
-type jksCursor struct {
-	rest []byte
-	err  error
-}
-
-func (c *jksCursor) take(n uint64) []byte {
-	if c.err != nil || n > uint64(len(c.rest)) {
-		c.err, c.rest = errJKS, nil
-		return nil
-	}
-	b := c.rest[:n]
-	c.rest = c.rest[n:]
-	return b
-}
-
-func (c *jksCursor) number(size uint64) uint64 {
-	var n uint64
-	for _, b := range c.take(size) {
-		n = n<<8 | uint64(b)
-	}
-	return n
-}
-
-// bytes reads a length and as many bytes.
-func (c *jksCursor) bytes(lengthSize uint64) []byte { return c.take(c.number(lengthSize)) }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kbin"
+
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/base/textfile"
@@ -70,81 +72,61 @@ func cachePath(name string) (string, error) {
 //
 //	0x05 VERSION [HEADER] PRINCIPAL CREDENTIAL...
 func decodeCache(data []byte) (tgt *ticket, err error) {
-	c := &cursor{rest: data}
-	version := c.number(2)
+	c := &cursor{kbin.Reader{Src: data}}
+	version := c.Uint16()
 	switch version {
 	case 0x0503:
 	case 0x0504:
-		c.take(c.number(2))
+		c.Span(int(c.Uint16()))
 	default:
 		return nil, errors.New("it is not a ticket cache")
 	}
 	owner := c.principal()
-	for len(c.rest) > 0 {
+	for len(c.Src) > 0 {
 		t := c.credential(version)
-		if !c.short && t.client.equal(owner) && t.server.equal(ticketService(owner.realm, owner.realm)) {
+		if c.Ok() && t.client.equal(owner) && t.server.equal(ticketService(owner.realm, owner.realm)) {
 			tgt = t
 		}
 	}
-	if c.short && tgt == nil { // after the TGT, another program may be appending a service ticket
+	if !c.Ok() && tgt == nil { // after the TGT, another program may be appending a service ticket
 		return nil, errCorrupt
 	}
 	return tgt, nil
 }
 
-// cursor reads big-endian data. Beyond the end, it returns zeros.
-type cursor struct {
-	rest  []byte
-	short bool // a read has gone beyond the end
-}
+// cursor reads the parts of a ticket cache. Beyond the end, it returns zeros.
+type cursor struct{ kbin.Reader }
 
-func (c *cursor) take(size int64) []byte {
-	if size > int64(len(c.rest)) {
-		*c = cursor{short: true}
-		return nil
-	}
-	taken := c.rest[:size]
-	c.rest = c.rest[size:]
-	return taken
-}
-
-func (c *cursor) number(sizeBytes int64) (n int64) {
-	for _, b := range c.take(sizeBytes) {
-		n = n<<8 | int64(b)
-	}
-	return n
-}
-
-func (c *cursor) data() []byte    { return c.take(c.number(4)) }
-func (c *cursor) time() time.Time { return time.Unix(c.number(4), 0) }
+func (c *cursor) data() []byte    { return c.Span(int(c.Int32())) }
+func (c *cursor) time() time.Time { return time.Unix(int64(c.Uint32()), 0) }
 
 func (c *cursor) principal() (p principal) {
-	p.name.NameType = int32(c.number(4))
-	count := c.number(4)
+	p.name.NameType = c.Int32()
+	count := c.Uint32()
 	p.realm = string(c.data())
-	for ; count > 0 && !c.short; count-- {
+	for ; count > 0 && c.Ok(); count-- {
 		p.name.NameString = append(p.name.NameString, string(c.data()))
 	}
 	return p
 }
 
 // credential reads an entry of a ticket cache.
-func (c *cursor) credential(version int64) *ticket {
+func (c *cursor) credential(version uint16) *ticket {
 	t := &ticket{}
 	t.client = c.principal()
 	t.server = c.principal()
 	if version == 0x0503 {
-		c.take(2) // the type of the key, twice
+		c.Span(2) // the type of the key, twice
 	}
-	t.key.KeyType = int32(c.number(2))
+	t.key.KeyType = int32(c.Uint16())
 	t.key.KeyValue = c.data()
-	c.take(4 + 4) // the times of the authentication and of the start
+	c.Span(4 + 4) // the times of the authentication and of the start
 	t.end = c.time()
 	t.renewable = c.time().After(t.end)
-	c.take(1 + 4) // flags
+	c.Span(1 + 4) // flags
 	for range 2 { // addresses, authorization data
-		for count := c.number(4); count > 0 && !c.short; count-- {
-			c.take(2)
+		for count := c.Uint32(); count > 0 && c.Ok(); count-- {
+			c.Span(2)
 			c.data()
 		}
 	}
