@@ -178,7 +178,7 @@ func (s *setting) text(v value) string {
 	case intKind, longKind, shortKind:
 		return strconv.FormatInt(v.number, 10)
 	case doubleKind:
-		return formatDouble(v.double)
+		return javatext.Double(v.double)
 	case booleanKind:
 		return strconv.FormatBool(v.number == 1)
 	case listKind:
@@ -350,26 +350,6 @@ func parseDouble(text string) (float64, bool) {
 	f, err := strconv.ParseFloat(text, 64)
 	// Numbers out of range become infinite or zero.
 	return f, err == nil || (f != 0 && math.IsInf(f, 0))
-}
-
-// formatDouble writes a number as Java's Double.toString does.
-func formatDouble(f float64) string {
-	if size := math.Abs(f); size == 0 || (1e-3 <= size && size < 1e7) {
-		return withPoint(strconv.FormatFloat(f, 'f', -1, 64))
-	}
-	number, exponent, finite := strings.Cut(strconv.FormatFloat(f, 'e', -1, 64), "e")
-	if !finite { // NaN, +Inf or -Inf
-		return strings.Replace(strings.TrimPrefix(number, "+"), "Inf", "Infinity", 1)
-	}
-	n, _ := strconv.Atoi(exponent)
-	return fmt.Sprintf("%sE%d", withPoint(number), n)
-}
-
-func withPoint(number string) string {
-	if strings.Contains(number, ".") {
-		return number
-	}
-	return number + ".0"
 }
 
 // isClassName reports whether text is a well-formed name of a Java class. Only a JVM can check that it exists.

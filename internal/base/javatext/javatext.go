@@ -21,6 +21,7 @@ package javatext
 import (
 	"encoding/base64"
 	"fmt"
+	"math"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -100,4 +101,27 @@ func Address(a netip.Addr) string {
 		groups = append(groups, fmt.Sprintf("%x", int(pair[0])<<8|int(pair[1])))
 	}
 	return strings.TrimSuffix(strings.Join(groups, ":")+"%"+a.Zone(), "%")
+}
+
+// Double formats x as Double.toString does in Java 19 and later; older versions sometimes print one more digit. The
+// number has at least one digit after the point, and an exponent if it is 1E7 or larger, or smaller than 1E-3.
+func Double(x float64) string {
+	format := byte('e')
+	switch size := math.Abs(x); {
+	case math.IsNaN(x) || math.IsInf(x, 0):
+		return strings.NewReplacer("+", "", "Inf", "Infinity").Replace(fmt.Sprint(x))
+	case size == 0 || (1e-3 <= size && size < 1e7):
+		format = 'f'
+	}
+	text := strconv.FormatFloat(x, format, -1, 64)
+	if !strings.Contains(text, ".") {
+		// If one digit is enough, Java prints the nearest number with two digits.
+		text = strconv.FormatFloat(x, format, 1, 64)
+	}
+	mantissa, exponent, hasExponent := strings.Cut(text, "e")
+	if !hasExponent {
+		return text
+	}
+	n, _ := strconv.Atoi(exponent)
+	return fmt.Sprintf("%sE%d", mantissa, n)
 }

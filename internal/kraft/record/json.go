@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/google/uuid"
+
+	"kstorage/internal/base/javatext"
 )
 
 // AppendJSON appends the record in the form that Kafka's dump tool prints:
@@ -102,34 +104,10 @@ func AppendText(dst, text []byte) []byte {
 	return append(dst, '"')
 }
 
-// jsonFloat appends x in the form that Java 19 and later print; older versions sometimes print one more digit. The
-// number has at least one digit after the point, and an exponent if it is 1E7 or larger, or smaller than 1E-3. NaN and
-// infinities are quoted.
+// jsonFloat appends x as Java prints it. NaN and infinities are quoted.
 func jsonFloat(dst []byte, x float64) []byte {
-	switch {
-	case math.IsNaN(x):
-		return append(dst, `"NaN"`...)
-	case math.IsInf(x, 1):
-		return append(dst, `"Infinity"`...)
-	case math.IsInf(x, -1):
-		return append(dst, `"-Infinity"`...)
+	if math.IsNaN(x) || math.IsInf(x, 0) {
+		return jsonString(dst, javatext.Double(x))
 	}
-	if abs := math.Abs(x); abs == 0 || (abs >= 1e-3 && abs < 1e7) {
-		start := len(dst)
-		dst = strconv.AppendFloat(dst, x, 'f', -1, 64)
-		if !strings.Contains(string(dst[start:]), ".") {
-			dst = append(dst, ".0"...)
-		}
-		return dst
-	}
-	text := strconv.FormatFloat(x, 'e', -1, 64)
-	if !strings.Contains(text, ".") {
-		// If one digit is enough, Java prints the nearest number with two digits.
-		text = strconv.FormatFloat(x, 'e', 1, 64)
-	}
-	mantissa, exponent, _ := strings.Cut(text, "e")
-	n, _ := strconv.Atoi(exponent)
-	dst = append(dst, mantissa...)
-	dst = append(dst, 'E')
-	return strconv.AppendInt(dst, int64(n), 10)
+	return append(dst, javatext.Double(x)...)
 }
