@@ -1,8 +1,6 @@
 package node
 
 import (
-	"errors"
-	"io/fs"
 	"slices"
 
 	"kstorage/internal/base/disk"
@@ -15,10 +13,7 @@ import (
 // keepsRunningWithReplicas reports whether a node outlives a replica on its broker. One new topic could otherwise stop
 // all voters. A node whose directories may have partitions has replaced a Kafka broker by mistake.
 func keepsRunningWithReplicas(fsys disk.FS, node *nodedirs.Config) bool {
-	mayHavePartitions := func(dir string) bool {
-		partitions, err := logdir.Partitions(fsys, dir)
-		return len(partitions) > 0 || (err != nil && !errors.Is(err, fs.ErrNotExist))
-	}
+	mayHavePartitions := func(dir string) bool { return logdir.MayHavePartitions(fsys, dir) }
 	return node.IsController && !slices.ContainsFunc(node.LogDirs, mayHavePartitions)
 }
 

@@ -1,6 +1,7 @@
 package logdir
 
 import (
+	"errors"
 	"io/fs"
 	"regexp"
 	"slices"
@@ -82,4 +83,10 @@ func TopicID(fsys disk.FS, partitionDir string) evidence.Value[uuid.UUID] {
 		return evidence.Missing[uuid.UUID]("%s: %v", file, err)
 	}
 	return evidence.Of(id)
+}
+
+// MayHavePartitions reports whether a directory has a partition, or exists and cannot be read.
+func MayHavePartitions(fsys disk.FS, dir string) bool {
+	partitions, err := Partitions(fsys, dir)
+	return len(partitions) > 0 || (err != nil && !errors.Is(err, fs.ErrNotExist))
 }

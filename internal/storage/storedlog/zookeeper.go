@@ -55,10 +55,11 @@ func ReadMigration(fsys disk.FS, e metaprops.Ensemble) Migration {
 	logDir, hasLog := findLog(fsys, e)
 	// A directory that format has added has an id in any case, so only those of version 0 count.
 	hasID := slices.ContainsFunc(old, func(d metaprops.Dir) bool { return !d.Properties.DirectoryID.IsZero() })
+	mayHavePartitions := func(d metaprops.Dir) bool { return logdir.MayHavePartitions(fsys, d.Path) }
 	switch {
 	case hasLog.IsYes():
 		m.Stage = stageInLog(fsys, logDir)
-	case hasLog.IsUnknown(), !mayHavePartitions(fsys, old):
+	case hasLog.IsUnknown(), !slices.ContainsFunc(old, mayHavePartitions):
 		m.Stage = StageUnknown
 	case hasID:
 		m.Stage = LogMissing
@@ -87,13 +88,6 @@ func findLog(fsys disk.FS, e metaprops.Ensemble) (logDir string, found evidence.
 		}
 	}
 	return logDir, found
-}
-
-func mayHavePartitions(fsys disk.FS, dirs []metaprops.Dir) bool {
-	return slices.ContainsFunc(dirs, func(d metaprops.Dir) bool {
-		partitions, err := logdir.Partitions(fsys, d.Path)
-		return err != nil || len(partitions) > 0
-	})
 }
 
 func stageInLog(fsys disk.FS, logDir string) MigrationStage {
