@@ -201,7 +201,8 @@ func TestReadThatHasReturnedKeepsLeader(t *testing.T) {
 	l.now += readReportMillis
 	end := l.core.log.end
 	l.ask(&FetchRequest{
-		Replica: ReplicaKey{NodeID: 2}, Epoch: 3, FetchOffset: end, LastFetchedEpoch: l.core.log.epochAt(end - 1),
+		Replica: ReplicaKey{NodeID: 2}, Epoch: 3, FetchOffset: end,
+		LastFetchedEpoch: EpochAt(l.core.log.epochs, end-1),
 	})
 	if role := l.core.Role(); role != Leader {
 		t.Errorf("the node is %v", role)

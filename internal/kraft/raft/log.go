@@ -184,9 +184,9 @@ func (l *logState) truncationPoint(theirs EpochEnd) Offset {
 	return own.EndOffset
 }
 
-// epochAt returns the epoch of the record at offset, which must be in the log.
-func (l *logState) epochAt(offset Offset) (epoch Epoch) {
-	for _, e := range l.epochs {
+// EpochAt returns the epoch of the record at offset, or 0 if no epoch begins at or before it.
+func EpochAt(starts []EpochStart, offset Offset) (epoch Epoch) {
+	for _, e := range starts {
 		if e.Start <= offset {
 			epoch = e.Epoch
 		}

@@ -197,7 +197,7 @@ func (cl *cluster) appendTo(n *testNode, count int) {
 // snapshotOf makes a snapshot at a node's high watermark, if that is allowed.
 func (cl *cluster) snapshotOf(n *testNode) error {
 	end := n.core.Status().HighWatermark
-	epoch := n.core.log.epochAt(end - 1)
+	epoch := EpochAt(n.core.log.epochs, end-1)
 	s, err := n.core.SnapshotHeader(SnapshotID{end, epoch})
 	if err != nil {
 		return err

@@ -203,7 +203,7 @@ func (c *Core) SnapshotHeader(id SnapshotID) (Snapshot, error) {
 	case id.EndOffset <= newest.EndOffset:
 		// The voters at an earlier offset are forgotten.
 		return Snapshot{}, fmt.Errorf("snapshot %v is not newer than snapshot %v", id, newest)
-	case c.log.epochAt(id.EndOffset-1) != id.Epoch:
+	case EpochAt(c.log.epochs, id.EndOffset-1) != id.Epoch:
 		return Snapshot{}, fmt.Errorf("snapshot %v: the record before offset %d is not of this epoch", id, id.EndOffset)
 	}
 	version, voters := c.history.at(id.EndOffset)

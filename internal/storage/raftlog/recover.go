@@ -366,21 +366,11 @@ func (r *recovery) restartReason(newest raft.SnapshotID) string {
 	case r.LogEnd < newest.EndOffset:
 		return fmt.Sprintf("the log ended at %d", r.LogEnd)
 	case r.lastEpoch < newest.Epoch && r.LogEnd > newest.EndOffset,
-		r.LogStart < newest.EndOffset && r.epochAt(newest.EndOffset-1) != newest.Epoch:
+		r.LogStart < newest.EndOffset && raft.EpochAt(r.EpochStarts, newest.EndOffset-1) != newest.Epoch:
 		// A follower downloaded the snapshot because its log had diverged, and crashed before it dropped the log.
 		return "the log had other epochs"
 	}
 	return ""
-}
-
-// epochAt returns the epoch of an offset in the log.
-func (r *recovery) epochAt(offset raft.Offset) (epoch raft.Epoch) {
-	for _, e := range r.EpochStarts {
-		if e.Start <= offset {
-			epoch = e.Epoch
-		}
-	}
-	return epoch
 }
 
 // keepEpochStart keeps the last entry of leader-epoch-checkpoint if it is that of a leader that had not appended yet. A

@@ -168,12 +168,7 @@ func reaches(log raft.Recovered, id snapshot.ID) bool {
 	if int64(log.LogStart) >= id.EndOffset {
 		return true
 	}
-	var epoch raft.Epoch
-	for _, e := range log.EpochStarts {
-		if int64(e.Start) < id.EndOffset {
-			epoch = e.Epoch
-		}
-	}
+	epoch := raft.EpochAt(log.EpochStarts, raft.Offset(id.EndOffset-1))
 	return int64(log.LogEnd) >= id.EndOffset && int32(epoch) == id.Epoch
 }
 
