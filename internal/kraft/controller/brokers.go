@@ -10,6 +10,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 )
@@ -19,8 +20,6 @@ import (
 func (c *Controller) registerBroker(
 	now raft.Millis, nextOffset raft.Offset, q *kmsg.BrokerRegistrationRequest,
 ) (*Draft, kmsg.Response) {
-	resp := q.ResponseKind().(*kmsg.BrokerRegistrationResponse)
-	resp.BrokerEpoch = -1
 	d := c.draft(nextOffset)
 	b := &metadata.Broker{
 		ID:            q.BrokerID,
@@ -43,25 +42,21 @@ func (c *Controller) registerBroker(
 		size += len(*b.Rack)
 	}
 	if size > maxRegistrationBytes { // first, because the other checks would take long
-		resp.ErrorCode = kerr.PolicyViolation.Code
-		return nil, resp
+		return nil, errorcode.Response(q, kerr.PolicyViolation.Code, "")
 	}
 	if !validNodeText(b.Endpoints, b.Features) || !validNullable(b.Rack) {
-		resp.ErrorCode = kerr.InvalidRegistration.Code
-		return nil, resp
+		return nil, errorcode.Response(q, kerr.InvalidRegistration.Code, "")
 	}
 	old := c.image.Broker(q.BrokerID)
-	resp.ErrorCode = c.checkRegistration(now, q, old, d.level)
-	if resp.ErrorCode != 0 {
-		return nil, resp
+	if code := c.checkRegistration(now, q, old, d.level); code != 0 {
+		return nil, errorcode.Response(q, code, "")
 	}
 	var gone *metadata.Broker
 	if old == nil {
 		var ok bool
 		gone, ok = c.makeRoom(now)
 		if !ok {
-			resp.ErrorCode = kerr.PolicyViolation.Code
-			return nil, resp
+			return nil, errorcode.Response(q, kerr.PolicyViolation.Code, "")
 		}
 	} else {
 		b.Features = keepPending(old.Features, b.Features)
@@ -82,6 +77,7 @@ func (c *Controller) registerBroker(
 	if gone != nil {
 		d.unregister(gone, "too many brokers are registered")
 	}
+	resp := q.ResponseKind().(*kmsg.BrokerRegistrationResponse)
 	resp.BrokerEpoch = b.Epoch
 	return d, resp
 }
@@ -185,9 +181,7 @@ func (c *Controller) unregisterBroker(
 	resp := q.ResponseKind().(*kmsg.UnregisterBrokerResponse)
 	b := c.image.Broker(q.BrokerID)
 	if b == nil {
-		resp.ErrorCode = kerr.BrokerIDNotRegistered.Code
-		resp.ErrorMessage = message("Broker ID %d is not currently registered", q.BrokerID)
-		return nil, resp
+		return nil, refusef(q, kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", q.BrokerID)
 	}
 	resp.ErrorMessage = message("")
 	d := c.draft(nextOffset)

@@ -18,6 +18,11 @@ func message(format string, args ...any) *string {
 	return errorcode.Text(fmt.Sprintf(format, args...))
 }
 
+// refusef returns the response that refuses a whole request with a message.
+func refusef(q kmsg.Request, e *kerr.Error, format string, args ...any) kmsg.Response {
+	return errorcode.Response(q, e.Code, fmt.Sprintf(format, args...))
+}
+
 // registerController decides about a ControllerRegistrationRequest (KIP-919): the newest registration counts. The
 // controller's feature ranges are not checked, because the controller may be waiting for an upgrade.
 func (c *Controller) registerController(
@@ -25,18 +30,14 @@ func (c *Controller) registerController(
 ) (*Draft, kmsg.Response) {
 	resp := q.ResponseKind().(*kmsg.ControllerRegistrationResponse)
 	if !c.image.MetadataVersion().SupportsControllerRegistration() {
-		resp.ErrorCode = kerr.UnsupportedVersion.Code
-		resp.ErrorMessage = message("The version of API is not supported.")
-		return nil, resp
+		return nil, refusef(q, kerr.UnsupportedVersion, "The version of API is not supported.")
 	}
 	r := &metadata.Controller{ID: q.ControllerID, IncarnationID: q.IncarnationID, ReadyForZooKeeper: q.ZkMigrationReady}
 	for _, l := range q.Listeners {
 		// Unlike Kafka: there such a request makes the active controller resign with an error.
 		if !validEndpoint(l.Host, l.Port, l.SecurityProtocol) {
-			resp.ErrorCode = kerr.InvalidRequest.Code
-			resp.ErrorMessage = message("Listener %q has no valid endpoint: %s:%d, security protocol %d.",
+			return nil, refusef(q, kerr.InvalidRequest, "Listener %q has no valid endpoint: %s:%d, security protocol %d.",
 				l.Name, l.Host, l.Port, l.SecurityProtocol)
-			return nil, resp
 		}
 		r.Endpoints = append(r.Endpoints, metadata.Endpoint{
 			Name: l.Name, Host: l.Host, Port: l.Port, SecurityProtocol: l.SecurityProtocol,
@@ -48,15 +49,12 @@ func (c *Controller) registerController(
 		})
 	}
 	if !validNodeText(r.Endpoints, r.Features) {
-		resp.ErrorCode, resp.ErrorMessage = invalidText.code, invalidText.text()
-		return nil, resp
+		return nil, errorcode.Response(q, invalidText.code, invalidText.message)
 	}
 	newObserver := c.image.Controller(r.ID) == nil && !c.isVoter(r.ID)
 	tooMany := newObserver && len(c.image.Controllers())+len(c.image.Tombstones()) >= maxControllers
 	if sizeOf(r.Endpoints, r.Features) > maxRegistrationBytes || tooMany {
-		resp.ErrorCode = kerr.PolicyViolation.Code
-		resp.ErrorMessage = message("A limit was reached: %s.", RegistrationLimits)
-		return nil, resp
+		return nil, refusef(q, kerr.PolicyViolation, "A limit was reached: %s.", RegistrationLimits)
 	}
 	if old := c.image.Controller(r.ID); old != nil {
 		r.Features = keepPending(old.Features, r.Features)
@@ -70,26 +68,22 @@ func (c *Controller) unregisterController(
 	nextOffset raft.Offset, q *kmsg.UnregisterControllerRequest,
 ) (*Draft, kmsg.Response) {
 	resp := q.ResponseKind().(*kmsg.UnregisterControllerResponse)
+	resp.ErrorMessage = message("")
 	canDelete := c.image.MetadataVersion().SupportsControllerUnregistration()
 	switch {
 	case q.ControllerID == c.cfg.NodeID:
-		resp.ErrorCode = kerr.InvalidRequest.Code
-		resp.ErrorMessage = message("Controller cannot unregister itself while it is active.")
+		return nil, refusef(q, kerr.InvalidRequest, "Controller cannot unregister itself while it is active.")
 	case !canDelete && c.image.Controller(q.ControllerID) != nil && !c.isVoter(q.ControllerID):
-		resp.ErrorMessage = message("")
 		tombstone := metadata.Controller{ID: q.ControllerID, IncarnationID: metadata.TombstoneID, Features: c.cfg.Supported}
 		return c.Draft(nextOffset, []record.Record{tombstone.Record()}), resp
 	case !canDelete:
-		resp.ErrorCode = kerr.UnsupportedVersion.Code
-		resp.ErrorMessage = message("The current MetadataVersion is too old to support controller unregistration.")
+		return nil, refusef(q, kerr.UnsupportedVersion,
+			"The current MetadataVersion is too old to support controller unregistration.")
 	case c.image.Controller(q.ControllerID) == nil:
-		resp.ErrorCode = kerr.ControllerIDNotRegistered.Code
-		resp.ErrorMessage = message("Controller ID %d is not currently registered.", q.ControllerID)
-	default:
-		resp.ErrorMessage = message("")
-		return c.Draft(nextOffset, []record.Record{unregistration(q.ControllerID)}), resp
+		return nil, refusef(q, kerr.ControllerIDNotRegistered,
+			"Controller ID %d is not currently registered.", q.ControllerID)
 	}
-	return nil, resp
+	return c.Draft(nextOffset, []record.Record{unregistration(q.ControllerID)}), resp
 }
 
 func (c *Controller) isRegistered(id int32) bool {

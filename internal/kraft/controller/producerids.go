@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
 )
@@ -22,11 +23,9 @@ func (c *Controller) allocateProducerIDs(
 	b, next := c.image.Broker(q.BrokerID), c.image.NextProducerID()
 	switch {
 	case b == nil || b.Epoch != q.BrokerEpoch:
-		resp.ErrorCode = kerr.StaleBrokerEpoch.Code
-		return nil, resp
+		return nil, errorcode.Response(q, kerr.StaleBrokerEpoch.Code, "")
 	case next > math.MaxInt64-producerIDBlock:
-		resp.ErrorCode = kerr.UnknownServerError.Code
-		return nil, resp
+		return nil, errorcode.Response(q, kerr.UnknownServerError.Code, "")
 	}
 	resp.ProducerIDStart, resp.ProducerIDLen = next, producerIDBlock
 	r := &record.ProducerIDs{BrokerID: q.BrokerID, BrokerEpoch: q.BrokerEpoch, NextProducerID: next + producerIDBlock}
