@@ -129,25 +129,16 @@ func (c certificates) forServer(request *tls.CertificateRequestInfo) (*tls.Certi
 	return &c.keys[max(i, 0)], nil
 }
 
-// OnReload sets the function that is called after a reload: with nil if the new store is in use, else with the reason
-// why the old one stays. report runs during a handshake, so it must not block.
-func (s *Stores) OnReload(report func(error)) {
+// OnReload sets the functions that are called after a reload. report gets nil if the new store is in use, else the
+// reason why the old one stays. warn, which may be nil, is called if peers may refuse a key that is then in use. Both
+// run during a handshake, so they must not block.
+func (s *Stores) OnReload(report, warn func(error)) {
 	if s == nil {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.onReload = report
-}
-
-// OnFault sets the function that is called if peers may refuse a key that is in use after a reload. warn runs during a
-// handshake, so it must not block.
-func (s *Stores) OnFault(warn func(error)) {
-	if s == nil {
-		return
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.onFault = warn
 }
 

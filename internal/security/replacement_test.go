@@ -32,8 +32,8 @@ func (f *storeFiles) replace(path, text string) {
 }
 
 func (f *storeFiles) watch(s *Stores) *Stores {
-	s.OnReload(func(err error) { f.refusals = errors.Join(f.refusals, err) })
-	s.OnFault(func(err error) { f.faults = errors.Join(f.faults, err) })
+	s.OnReload(func(err error) { f.refusals = errors.Join(f.refusals, err) },
+		func(err error) { f.faults = errors.Join(f.faults, err) })
 	return s
 }
 

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"kstorage/internal/base/problem"
 	"kstorage/internal/base/textfile"
 	"kstorage/internal/config/javaprops"
 )
@@ -30,12 +29,8 @@ func checkTLSProperties(get Lookup, w *warnings) {
 		if name == revocationProperty {
 			instead = "replace the CA of the revoked certificates"
 		}
-		*w = append(*w, &problem.Problem{
-			What:  "-D" + name + " has no effect on kstorage, which would accept connections that Kafka refuses",
-			Where: properties[name].variable,
-			Fix:   "use Apache Kafka, or remove the option and " + instead,
-			Err:   ErrNotEnforced,
-		})
+		w.addUnenforced("-D"+name+" has no effect on kstorage, which would accept connections that Kafka refuses",
+			properties[name].variable, "use Apache Kafka, or remove the option and "+instead)
 	}
 }
 

@@ -130,7 +130,7 @@ func TestReload(t *testing.T) {
 	s := newServer(t, "SSL", nil, serverKeys+keys, trustFile, "ssl.client.auth=required", anyName)
 	own := newClient(t, serverKeys+keys, trustTestCA, anyName)
 	var reports []error
-	s.Stores().OnReload(func(err error) { reports = append(reports, err) })
+	s.Stores().OnReload(func(err error) { reports = append(reports, err) }, nil)
 
 	check := func(step, wantName string, allowed bool) {
 		t.Helper()
@@ -237,7 +237,7 @@ func TestReloadKeepsTheName(t *testing.T) {
 		certify(t, keys, time.Now().Add(time.Hour), "node1", "a", "b")
 		s := newServer(t, "SSL", nil, serverKeys+keys, test.settings)
 		var reports []error
-		s.Stores().OnReload(func(err error) { reports = append(reports, err) })
+		s.Stores().OnReload(func(err error) { reports = append(reports, err) }, nil)
 		before := s.Stores().current().certificate
 		certify(t, keys, time.Now().Add(time.Hour), test.owner, strings.Fields(test.hosts)...)
 		after := s.Stores().current().certificate
@@ -267,7 +267,7 @@ func TestReloadKeepsTrust(t *testing.T) {
 	copyFile(keys, trust)
 	s := newServer(t, "SSL", nil, serverKeys+keys, "ssl.truststore.type=PEM\nssl.truststore.location="+trust)
 	var reports []error
-	s.Stores().OnReload(func(err error) { reports = append(reports, err) })
+	s.Stores().OnReload(func(err error) { reports = append(reports, err) }, nil)
 	before := s.Stores().current().certificate
 
 	certify(t, other, time.Now().Add(time.Hour), "node1", "a")

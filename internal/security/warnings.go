@@ -13,6 +13,11 @@ func (w *warnings) add(what, where, fix string) {
 	*w = append(*w, &problem.Problem{What: what, Where: where, Fix: fix})
 }
 
+// addUnenforced adds a warning with the cause ErrNotEnforced.
+func (w *warnings) addUnenforced(what, where, fix string) {
+	*w = append(*w, &problem.Problem{What: what, Where: where, Fix: fix, Err: ErrNotEnforced})
+}
+
 func (w *warnings) addAll(problems []*problem.Problem) {
 	for _, p := range problems {
 		*w = append(*w, p)

@@ -46,7 +46,7 @@ func inRenewal(t *testing.T, test func(t *testing.T, r *renewal)) {
 		r.write(r.trust, slices.Concat(first, r.next))
 		trust := "ssl.truststore.type=PEM\nssl.truststore.location=" + r.trust
 		r.stores = newServer(t, "SSL", nil, serverKeys+r.keys, trust).Stores()
-		r.stores.OnReload(func(err error) { r.reports = append(r.reports, err) })
+		r.stores.OnReload(func(err error) { r.reports = append(r.reports, err) }, nil)
 		r.first = r.stores.current()
 		test(t, r)
 	})

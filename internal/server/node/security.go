@@ -69,8 +69,7 @@ func (n *node) logReloads() <-chan struct{} {
 				n.Log.Warn(message, "of", of, "error", line)
 			}
 		}
-		stores.OnFault(func(err error) { warn("Peers may refuse the certificate that is now in use", err) })
-		stores.OnReload(func(err error) {
+		report := func(err error) {
 			if err != nil {
 				warn("The certificates have changed, but cannot be used. The previous ones stay in use, "+
 					"but a restart may load the refused file", err)
@@ -81,7 +80,8 @@ func (n *node) logReloads() <-chan struct{} {
 			case changed <- struct{}{}:
 			default:
 			}
-		})
+		}
+		stores.OnReload(report, func(err error) { warn("Peers may refuse the certificate that is now in use", err) })
 	}
 	return changed
 }
