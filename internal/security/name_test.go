@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"kstorage/internal/security/certpath"
 )
 
 // recorded returns the lines of a file that testdata/Record.java has made.
@@ -29,7 +31,7 @@ func TestCertificateName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := certificateName(der); err != nil || got != row[1] {
+		if got, err := certpath.Name(der); err != nil || got != row[1] {
 			t.Errorf("%s: %+q, %v; Java writes %+q", row[0], got, err, row[1])
 		}
 	}
@@ -41,7 +43,7 @@ func FuzzCertificateName(f *testing.F) {
 		f.Add(der)
 	}
 	f.Fuzz(func(t *testing.T, der []byte) {
-		if name, err := certificateName(der); err == nil && len(name) > 6*len(der)+1 {
+		if name, err := certpath.Name(der); err == nil && len(name) > 6*len(der)+1 {
 			t.Errorf("%d bytes became %d", len(der), len(name))
 		}
 	})

@@ -185,7 +185,7 @@ func (s *Stores) Refused() string {
 	now := s.current()
 	_, why := verifyOwn(now.roots, now.certificate, certpath.Client)
 	if why == nil {
-		issuer, _ := certificateName(now.certificate.Leaf.RawIssuer)
+		issuer, _ := certpath.Name(now.certificate.Leaf.RawIssuer)
 		why = fmt.Errorf("their trust stores may lack its CA, %s", issuer)
 		if err := now.roots.CheckOwn(parsedChain(now.certificate), certpath.Client, certpath.Kafka, time.Now()); err != nil {
 			why = fmt.Errorf("if they run Kafka: %w; otherwise %w", err, why)

@@ -115,8 +115,8 @@ func (s *Stores) checkNames(before, after *tls.Certificate) *problem.Problem {
 				"or set " + key + "=true before",
 		}
 	}
-	old, _ := certificateName(before.Leaf.RawSubject)
-	name, _ := certificateName(after.Leaf.RawSubject)
+	old, _ := certpath.Name(before.Leaf.RawSubject)
+	name, _ := certpath.Name(after.Leaf.RawSubject)
 	if !strings.EqualFold(old, name) && !s.allowDNChanges {
 		what := fmt.Sprintf("the new certificate is for %s, the previous one for %s", name, old)
 		return refuse(what, "ssl.allow.dn.changes")

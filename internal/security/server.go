@@ -258,7 +258,7 @@ func (s *Server) CertificatePrincipal(state tls.ConnectionState) (Principal, err
 
 // principalOf maps the subject of a certificate.
 func (rs rules) principalOf(certificate *x509.Certificate) (Principal, error) {
-	name, err := certificateName(certificate.RawSubject)
+	name, err := certpath.Name(certificate.RawSubject)
 	if err != nil {
 		return Principal{}, err
 	}

@@ -11,12 +11,6 @@ import (
 
 var oidEmailAddress = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 9, 1}
 
-// comparedAsText has the attributes CN, C, L, ST, STREET, O, OU, UID and DC. Java compares others by their bytes.
-var comparedAsText = []string{
-	"2.5.4.3", "2.5.4.6", "2.5.4.7", "2.5.4.8", "2.5.4.9", "2.5.4.10", "2.5.4.11",
-	"0.9.2342.19200300.100.1.1", "0.9.2342.19200300.100.1.25",
-}
-
 // attributeSET is a relative distinguished name. Package asn1 decodes a type whose name ends in SET as a set.
 type attributeSET []struct {
 	Type  asn1.ObjectIdentifier
@@ -44,7 +38,7 @@ func canonicalName(der []byte) string {
 
 func canonicalAttribute(oid string, value asn1.RawValue) string {
 	isText := value.Tag == asn1.TagUTF8String || value.Tag == asn1.TagPrintableString
-	if value.Class != asn1.ClassUniversal || !isText || !slices.Contains(comparedAsText, oid) {
+	if value.Class != asn1.ClassUniversal || !isText || keywords[oid] == "" {
 		return fmt.Sprintf("%s=#%x", oid, value.FullBytes)
 	}
 	words := strings.FieldsFunc(lowerASCII(string(value.Bytes)), func(r rune) bool { return r == ' ' })

@@ -1,4 +1,4 @@
-package security
+package certpath
 
 import (
 	"cmp"
@@ -13,22 +13,16 @@ import (
 )
 
 // keywords are the types of attributes that Java writes as words. It writes others, such as those of e-mail addresses,
-// in dotted form, with their values in hex.
+// in dotted form, with their values in hex, and compares them by their bytes.
 var keywords = map[string]string{
 	"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.9": "STREET", "2.5.4.10": "O",
 	"2.5.4.11":                  "OU",
 	"0.9.2342.19200300.100.1.1": "UID", "0.9.2342.19200300.100.1.25": "DC",
 }
 
-// attributeSET is a relative distinguished name. Package asn1 decodes a type whose name ends in SET as a set.
-type attributeSET []struct {
-	Type  asn1.ObjectIdentifier
-	Value asn1.RawValue
-}
-
-// certificateName formats a DER distinguished name as Java's X500Principal.getName does: in the form of RFC 2253, with
+// Name formats a DER distinguished name as Java's X500Principal.getName does: in the form of RFC 2253, with
 // Java's own escaping. pkix.Name.String differs from it.
-func certificateName(der []byte) (string, error) {
+func Name(der []byte) (string, error) {
 	var name []attributeSET
 	if rest, err := asn1.Unmarshal(der, &name); err != nil || len(rest) > 0 {
 		return "", errors.New("the certificate's distinguished name is malformed")
