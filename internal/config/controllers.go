@@ -73,10 +73,8 @@ func (c *Config) Controllers() (addresses []Address) {
 
 // VoterAddress returns the entry of a node in controller.quorum.voters, as host:port.
 func (c *Config) VoterAddress(id int32) (address string, isListed bool) {
-	for _, v := range c.QuorumVoters {
-		if v.NodeID == id {
-			return hostport.Join(cmp.Or(v.Host, "localhost"), v.Port), true
-		}
+	if v, ok := c.voter(id); ok {
+		return hostport.Join(cmp.Or(v.Host, "localhost"), v.Port), true
 	}
 	return "", false
 }

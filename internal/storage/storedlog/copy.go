@@ -444,17 +444,8 @@ func (c *Copy) registration(id int32) *metadata.Controller {
 	return c.Image.Controller(id)
 }
 
-// voter returns the node's own entry among the voters.
-func (c *Copy) voter() (Voter, bool) {
-	i := slices.IndexFunc(c.Voters, func(v Voter) bool { return v.NodeID == c.NodeID })
-	if i < 0 {
-		return Voter{}, false
-	}
-	return c.Voters[i], true
-}
-
 func (c *Copy) setRole() {
-	_, votes := c.voter()
+	votes := slices.ContainsFunc(c.Voters, func(v Voter) bool { return v.NodeID == c.NodeID })
 	switch {
 	case votes, c.registration(c.NodeID) != nil:
 		c.Role = "controller"

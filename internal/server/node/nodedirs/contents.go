@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 
 	"kstorage/checkpoint"
@@ -91,13 +92,7 @@ func (st *Storage) checkContents() error {
 
 // usable returns the directories that are not offline.
 func (st *Storage) usable() metaprops.Ensemble {
-	e := metaprops.Ensemble{MetadataDir: st.config.MetadataDir}
-	for _, d := range st.dirs {
-		if d.offline == nil {
-			e.Dirs = append(e.Dirs, d.Dir)
-		}
-	}
-	return e
+	return st.ensembleOf(slices.DeleteFunc(slices.Clone(st.dirs), func(d *logDir) bool { return d.offline != nil }))
 }
 
 // dataFile matches the files that only a node writes to a log directory or a partition.
@@ -156,11 +151,7 @@ func (st *Storage) chooseMissing() ([]*logDir, error) {
 
 // fixLostProperties returns the fix for a directory that has data, but no meta.properties.
 func (st *Storage) fixLostProperties(d *logDir) string {
-	all := metaprops.Ensemble{MetadataDir: st.config.MetadataDir}
-	for _, other := range st.dirs {
-		all.Dirs = append(all.Dirs, other.Dir)
-	}
-	return storedlog.FixLostProperties(st.fs, all, d.Path, st.config.NodeID)
+	return storedlog.FixLostProperties(st.fs, st.ensembleOf(st.dirs), d.Path, st.config.NodeID)
 }
 
 // checkFirstStart refuses a node without a formatted directory if the node may have run before.

@@ -175,8 +175,12 @@ func (st *Storage) online(state metaprops.State) []*logDir {
 
 // formatted returns the directories that can be used and have a meta.properties.
 func (st *Storage) formatted() metaprops.Ensemble {
+	return st.ensembleOf(st.online(metaprops.Formatted))
+}
+
+func (st *Storage) ensembleOf(dirs []*logDir) metaprops.Ensemble {
 	e := metaprops.Ensemble{MetadataDir: st.config.MetadataDir}
-	for _, d := range st.online(metaprops.Formatted) {
+	for _, d := range dirs {
 		e.Dirs = append(e.Dirs, d.Dir)
 	}
 	return e
