@@ -1,6 +1,7 @@
 package features
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -134,10 +135,7 @@ func Resolve(c Choice) (Resolved, error) {
 
 // version returns the metadata.version of c.
 func (c Choice) version(given map[string]int16) (MetadataVersion, error) {
-	v := c.Default
-	if c.Release != 0 {
-		v = c.Release
-	}
+	v := cmp.Or(c.Release, c.Default)
 	if l, ok := given[MetadataVersionName]; ok {
 		if c.Release != 0 {
 			return 0, &AmbiguousVersionError{}

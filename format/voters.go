@@ -128,10 +128,8 @@ func parseVoter(entry, listenerName string) (v checkpoint.Voter, reason string) 
 
 // conflict returns why v cannot be a voter in addition to the others, or "".
 func conflict(voters []checkpoint.Voter, v checkpoint.Voter) string {
-	for _, other := range voters {
-		if other.NodeID == v.NodeID {
-			return fmt.Sprintf("node id %d is listed twice", v.NodeID)
-		}
+	if slices.ContainsFunc(voters, func(other checkpoint.Voter) bool { return other.NodeID == v.NodeID }) {
+		return fmt.Sprintf("node id %d is listed twice", v.NodeID)
 	}
 	if kafkaid.Reserved(uuid.UUID(v.DirectoryID)) {
 		// Unlike Kafka, which writes such a voter, although a server refuses such a directory.

@@ -2,6 +2,7 @@ package config
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -24,12 +25,7 @@ func SetsPassword(text string) bool { return hasPasswordName(text, "=") }
 
 func hasPasswordName(text, suffix string) bool {
 	text = strings.NewReplacer("_", ".", "-", ".", " ", "").Replace(strings.ToLower(text))
-	for _, name := range PasswordSettings() {
-		if strings.Contains(text, name+suffix) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(PasswordSettings(), func(name string) bool { return strings.Contains(text, name+suffix) })
 }
 
 // MayShow reports whether a message may repeat a value of a setting. The value must be a reference to a config

@@ -1,6 +1,7 @@
 package security
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -123,9 +124,7 @@ func (r *oauthReader) unsecured() oauth.Source {
 		}
 	}
 	subject, _, _ := r.option(unsecuredPrefix + "PrincipalClaimName")
-	if subject == "" {
-		subject = "sub"
-	}
+	subject = cmp.Or(subject, "sub")
 	switch {
 	case claims["iat"] != nil || claims["exp"] != nil:
 		r.fail("the claims iat and exp cannot be set", r.where, "set "+unsecuredPrefix+"LifetimeSeconds")

@@ -2,6 +2,7 @@ package security
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/des"
@@ -145,9 +146,7 @@ func (a algorithm) pbkdf2(password string, sizeBytes int) ([]byte, error) {
 		HMAC       algorithm `asn1:"optional"`
 	}
 	err := unmarshal(a.Parameters.FullBytes, &p)
-	if sizeBytes == 0 {
-		sizeBytes = p.SizeBytes
-	}
+	sizeBytes = cmp.Or(sizeBytes, p.SizeBytes)
 	if err != nil || p.Iterations < 1 || p.Iterations > maxIterations || sizeBytes < 16 || sizeBytes > sha512.Size {
 		return nil, errCorrupt
 	}

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -25,9 +26,7 @@ func ParseMountinfo(text string) (mounts []Mount, err error) {
 		before, after, _ := strings.Cut(line, " - ")
 		fields := strings.Fields(before)
 		if len(fields) < 5 {
-			if err == nil {
-				err = fmt.Errorf("/proc/self/mountinfo has the line %q", line)
-			}
+			err = cmp.Or(err, fmt.Errorf("/proc/self/mountinfo has the line %q", line))
 			continue
 		}
 		kind, rest, _ := strings.Cut(strings.TrimSpace(after), " ")

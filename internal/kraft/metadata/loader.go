@@ -61,12 +61,7 @@ func (l *Loader) InTransaction() (started raft.Offset, ok bool) {
 }
 
 // newest is the image of the last record.
-func (l *Loader) newest() *Image {
-	if l.transaction != nil {
-		return l.transaction
-	}
-	return l.image
-}
+func (l *Loader) newest() *Image { return cmp.Or(l.transaction, l.image) }
 
 // LoadSnapshot replaces the image with a snapshot, which it reads from r. file is the snapshot's name for errors, and
 // now the current time. The zero snapshot is ignored, because it is the bootstrap checkpoint.

@@ -119,9 +119,7 @@ type Server struct {
 
 // NewServer returns a server. It accepts no connections until Serve is called.
 func NewServer(config ServerConfig) *Server {
-	if config.MaxFrameBytes == 0 {
-		config.MaxFrameBytes = MaxFrame
-	}
+	config.MaxFrameBytes = cmp.Or(config.MaxFrameBytes, MaxFrame)
 	if config.Limits == nil {
 		config.Limits = NewLimits(0, 0)
 	}

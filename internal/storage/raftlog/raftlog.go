@@ -52,6 +52,7 @@
 package raftlog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -164,9 +165,7 @@ func (l *Log) fail(err error) error {
 	if err != nil {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if l.err == nil {
-			l.err = err
-		}
+		l.err = cmp.Or(l.err, err)
 	}
 	return err
 }

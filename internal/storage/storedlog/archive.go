@@ -3,6 +3,7 @@ package storedlog
 import (
 	"archive/tar"
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -64,9 +65,7 @@ func createSpool(dirs []string) (*os.File, error) {
 		if err == nil {
 			return f, os.Remove(f.Name())
 		}
-		if first == nil {
-			first = err
-		}
+		first = cmp.Or(first, err)
 	}
 	return nil, first
 }
