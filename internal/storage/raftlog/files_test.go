@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"errors"
+	"io/fs"
 	"os"
 	"reflect"
 	"slices"
@@ -271,7 +272,11 @@ func TestKafkaDirectory(t *testing.T) {
 		if got, err := d.ReadFile(testDir + "/" + name); err != nil || !bytes.Equal(got, golden(t, data)) {
 			t.Errorf("%s: wrote\n%x, %v; Kafka\n%x", name, got, err, golden(t, data))
 		}
-		if info, err := d.Stat(testDir + "/" + name); err != nil || info.Mode() != 0o644 {
+		mode := fs.FileMode(0o644)
+		if strings.HasSuffix(name, segmentSuffix) { // unlike Kafka
+			mode = 0o640
+		}
+		if info, err := d.Stat(testDir + "/" + name); err != nil || info.Mode() != mode {
 			t.Errorf("%s: %v, %v", name, info.Mode(), err)
 		}
 	}
