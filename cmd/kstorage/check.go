@@ -12,7 +12,6 @@ import (
 	"kstorage/internal/cli"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
-	"kstorage/internal/tools/backup"
 	"kstorage/internal/tools/recovery"
 )
 
@@ -97,25 +96,5 @@ func (s *session) warnOfBootstrapFiles(paths []string) {
 			dir = filepath.Dir(dir)
 		}
 		s.WarnAll(logdir.BootstrapWarnings(disk.OS, dir))
-	}
-}
-
-// checkBackup loads a backup, and adds its summary or its problem to the result.
-func (r *checkResult) checkBackup(in *storedlog.Input, progress storedlog.Progress) {
-	b, err := storedlog.ReadBackup(in, progress)
-	if err != nil {
-		r.Problems = append(r.Problems, backup.Unrestorable(in.Name, b, err))
-		return
-	}
-	r.Backups = append(r.Backups, summarizeBackup(in.Name, b.Snapshot))
-}
-
-// warnOfMigration explains why the voters of a copy may be gone for good, or why it has no topics. Only the furthest
-// copy has an image.
-func (s *session) warnOfMigration(copies []*storedlog.Copy) {
-	for _, c := range copies {
-		if c.Image != nil && c.Image.CheckMigration() != nil {
-			s.Warn(storedlog.UnfinishedCopy(c.Path))
-		}
 	}
 }

@@ -66,18 +66,3 @@ func (s *Session) Hint(text string) {
 		s.Note(text)
 	}
 }
-
-// StdoutIsTerminal reports whether stdout is a terminal, to which a command must not write binary data.
-func (w World) StdoutIsTerminal() bool {
-	_, terminal := w.Stdout.(*escapingWriter)
-	return terminal
-}
-
-// Progress shows one line on stderr, if that is a terminal. The next line replaces it, and "" erases it.
-func (s *Session) Progress(text string) {
-	if terminal, ok := s.Stderr.(*escapingWriter); ok && !s.JSON {
-		s.noting.Lock()
-		defer s.noting.Unlock()
-		fmt.Fprintf(terminal.out, "%-32s\r", oneLine(text))
-	}
-}
