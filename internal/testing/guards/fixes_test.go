@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/record"
 	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/health"
 )
@@ -43,6 +45,7 @@ func init() { // some fixes refer to the tables
 			onNode((*world).moveMetadataAside)),
 		newFix("fetch the log again", `out of the log directories and restart`, onNode((*world).moveLogAside)),
 		newFix("upgrade kstorage", `upgrade kstorage`, onCluster((*world).upgradeKstorage)),
+		newFix("raise the minimum", printedMinimum.String(), (*world).raiseMinimum),
 	}
 	lastFixes = []fix{
 		newFix("give up hastily", `give up the records`, (*world).giveUpHastily),
@@ -91,6 +94,18 @@ func (w *world) mount(n *node) bool {
 	}
 	clear(n.unmounted)
 	return true
+}
+
+var printedMinimum = regexp.MustCompile(`raise the cluster's value: .* min\.insync\.replicas=(\d+)`)
+
+// raiseMinimum does what the printed line of kafka-configs.sh does.
+func (w *world) raiseMinimum(r refusal) bool {
+	value := printedMinimum.FindStringSubmatch(r.text)[1]
+	leaderships := w.leaderships()
+	for _, l := range leaderships {
+		w.appendRecords(l, &record.Config{ResourceType: config.OfServer, Name: minISRKey, Value: &value})
+	}
+	return len(leaderships) > 0
 }
 
 func (w *world) grantPermissions(*node) bool {
