@@ -53,9 +53,10 @@ func TestFeaturesThatWereLeftOff(t *testing.T) {
 	consume("UnsupportedVersionException")
 
 	pasteUpgrades(t, run("plan").stdout)
-	checkLevels(t, toBroker(n), "transaction.version=2 group.version=1 share.version=2 streams.version=1")
+	checkLevels(t, toBroker(n), "transaction.version=2 group.version=1 share.version=2 streams.version=1 "+
+		"eligible.leader.replicas.version=1")
 	consume("Processed a total of 1 messages")
-	run("plan").require(t, 0, `nothing to upgrade\.\n\neligible\.leader\.replicas\.version stays below .*\n.*\n$`)
+	run("plan").require(t, 0, `nothing to upgrade\.\n$`)
 }
 
 // TestPlanOfNewCluster checks our table of defaults against what the tool of each release formats.
