@@ -208,7 +208,7 @@ func propertyOf(file, key string) (text, from string, ok bool, err error) {
 		return "", "", false, fmt.Errorf("%s is not UTF-8", file)
 	}
 	lines, err := javaprops.ParseText(string(b))
-	if err := cmp.Or(err, javaprops.CheckKeys(lines, encoding)); err != nil {
+	if err := cmp.Or(err, javaprops.CheckKeys(b, lines, encoding)); err != nil {
 		return "", "", false, fmt.Errorf("%s %w", file, err)
 	}
 	for _, line := range lines {
