@@ -87,13 +87,14 @@ func (l *loader) newProvider(class property, params string, env func(string) (st
 		if !ok {
 			return nil
 		}
+		files := propertyFiles{}
 		return func(path, key string) (text, from string, ok bool, err error) {
 			path, allowed := allowedPath(paths, path)
 			switch {
 			case !allowed:
 				return "", "", false, nil
 			case class.Value == fileProviderClass:
-				return propertyOf(path, key)
+				return files.property(path, key)
 			}
 			return contentOf(path, key)
 		}
@@ -197,26 +198,39 @@ func (l *loader) unresolved(p property) string {
 	return parts[0] + " is not replaced: there is no such value"
 }
 
-// propertyOf returns a property of a UTF-8 file.
-func propertyOf(file, key string) (text, from string, ok bool, err error) {
+// propertyFiles has the properties of the files that were read, because a value can have many references to one.
+type propertyFiles map[string]map[string]string
+
+// property returns a property of a UTF-8 file.
+func (files propertyFiles) property(file, key string) (text, from string, ok bool, err error) {
+	if files[file] == nil {
+		files[file], err = readProperties(file)
+		if err != nil {
+			return "", "", false, err
+		}
+	}
+	text, ok = files[file][key]
+	return text, fromFile + file, ok, nil
+}
+
+func readProperties(file string) (map[string]string, error) {
 	raw, err := textfile.ReadRaw(file)
 	if err != nil {
-		return "", "", false, fmt.Errorf("%s: %s", file, disk.Reason(err))
+		return nil, fmt.Errorf("%s: %s", file, disk.Reason(err))
 	}
 	b, encoding := textfile.Decode(raw)
 	if !utf8.Valid(b) {
-		return "", "", false, fmt.Errorf("%s is not UTF-8", file)
+		return nil, fmt.Errorf("%s is not UTF-8", file)
 	}
 	lines, err := javaprops.ParseText(string(b))
 	if err := cmp.Or(err, javaprops.CheckKeys(b, lines, encoding)); err != nil {
-		return "", "", false, fmt.Errorf("%s %w", file, err)
+		return nil, fmt.Errorf("%s %w", file, err)
 	}
+	values := map[string]string{}
 	for _, line := range lines {
-		if line.Key == key {
-			text, ok = line.Value, true
-		}
+		values[line.Key] = line.Value
 	}
-	return text, fromFile + file, ok, nil
+	return values, nil
 }
 
 // contentOf returns the content of a regular file in dir.
