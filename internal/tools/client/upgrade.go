@@ -127,7 +127,7 @@ func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome)
 		if why != "" {
 			return r.sendWithout(ctx, f, v, i, why)
 		}
-		if warning := current.Warning(r.Levels[i]); warning != v.Step.Warning(r.Levels[i]) {
+		if warning := v.StepWarning(current, r.Levels[i]); warning != v.StepWarning(v.Step, r.Levels[i]) {
 			r.Warn(warning)
 		}
 	}

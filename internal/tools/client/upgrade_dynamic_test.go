@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/features"
 	"kstorage/internal/base/rootdir"
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/wire"
@@ -166,6 +167,31 @@ func TestWhichLooksHoldBackTheStep(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The view has shown good addresses, but the last look does not reach the leader.
+func TestRepeatedWarningSaysHowToCheckTheAddresses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		nodes := advertisingLast(m, "c3", new(atomic.Int32))
+		cluster := m.client(nodes, "b4:1")
+		levels := []features.Level{{Name: features.KRaftVersionName, Level: 1}}
+		v, err := cluster.Features().ViewBeforeUpgrade(t.Context(), levels, health.ByName)
+		if err != nil {
+			t.Fatal(err)
+		}
+		cluster.options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			if address == "c1:1" {
+				address = "closed:1"
+			}
+			return nodes.dial(ctx, address)
+		}
+		var warning string
+		Raise{Levels: levels, ValidateOnly: true, Warn: func(text string) { warning = text }}.Run(t.Context(), cluster, v)
+		if !strings.Contains(warning, "cannot see. Each voter needs its own in advertised.listeners") {
+			t.Errorf("got %q", warning)
+		}
+	})
 }
 
 // resolveSlowly gives a client the dialer of the commands, with lookups that take this long. The name c1 leads to that
