@@ -65,7 +65,7 @@ func TestPlanNamesAFormerController(t *testing.T) {
 				}
 				addBlocker(v, blocker{id: 4, newest: kafka41})
 				levels := []features.Level{{Name: features.MetadataVersionName, Level: kafka44}}
-				fix := health.Planner{View: v}.Release(&health.Target{Version: kafka44, Levels: levels}).Blockers[0].Fix
+				fix := v.PlanRelease(&health.Target{Version: kafka44, Levels: levels}).Blockers[0].Fix
 				if !strings.HasSuffix(fix, c.want) || strings.Contains(fix, "--unregister") != c.kstorageLeads {
 					t.Errorf("%s, through %s: %s", name, bootstrap, fix)
 				}

@@ -67,11 +67,10 @@ func planLatest(
 	if err := c.Features().Validate(ctx, v, targets...); err != nil {
 		return nil, err
 	}
-	planner := health.Planner{View: v}
 	if minimum != 0 {
-		return planner.AtLeast(minimum, targets), nil
+		return v.PlanAtLeast(minimum, targets), nil
 	}
-	return planner.Latest(targets), nil
+	return v.PlanLatest(targets), nil
 }
 
 // PreviewUpgrade returns the plan that kfeatures plan prints, and the view that it rests on. If release is nil, it
@@ -92,10 +91,9 @@ func PreviewUpgrade(ctx context.Context, c *Cluster, release *health.Target) (*h
 			}
 		}
 	}
-	planner := health.Planner{View: v}
 	if release == nil {
-		return planner.Latest(targets), v, nil
+		return v.PlanLatest(targets), v, nil
 	}
 	c.addStep(ctx, v, release.Levels)
-	return planner.Release(release), v, nil
+	return v.PlanRelease(release), v, nil
 }

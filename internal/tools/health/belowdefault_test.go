@@ -15,7 +15,7 @@ func acceptedPlan(v *View) *Plan {
 	for _, target := range targets {
 		target.Accepted = true
 	}
-	return Planner{View: v}.Latest(targets)
+	return v.PlanLatest(targets)
 }
 
 func TestNewClusterGetsNoRemark(t *testing.T) {

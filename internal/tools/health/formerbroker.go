@@ -42,9 +42,9 @@ func (v *View) formerBrokers() (ids []int32) {
 }
 
 // formerBrokerFix returns the line of a fix for a node that may be a former broker, and holds back an upgrade.
-func (p Planner) formerBrokerFix(n *Node) string {
+func (v *View) formerBrokerFix(n *Node) string {
 	return fmt.Sprintf("if node %d has given up the broker role, remove its old registration: %s",
-		n.ID, BrokerOnlyCommand(p.Connection, n.ID))
+		n.ID, BrokerOnlyCommand(v.Connection, n.ID))
 }
 
 // brokerOnlyHint returns the first line of a fix for a controller that cannot be unregistered as a whole, or "".

@@ -112,7 +112,7 @@ func TestPlanNamesBrokerOnly(t *testing.T) {
 		runs(v.Node(3), "4.0")
 		v.Node(3).HasBrokerRole = test.hasRole
 		v.Connection = shell.Target{"CONNECTION"}
-		got := text(Planner{View: v}.Latest(LatestTargets(v)))
+		got := text(v.PlanLatest(LatestTargets(v)))
 		if strings.Contains(got, command) != test.unregisters || strings.Contains(got, "run it with") != test.needsRelease {
 			t.Errorf("%v: %s", test.hasRole, got)
 		}
@@ -125,8 +125,7 @@ func TestPlanNamesBrokerOnly(t *testing.T) {
 		target.Refusal = "Broker 3 only supports versions 7-21"
 	}
 	v.Connection = shell.Target{"CONNECTION"}
-	planner := Planner{View: v}
-	if got := text(planner.Latest(targets)); !strings.Contains(got, command) {
+	if got := text(v.PlanLatest(targets)); !strings.Contains(got, command) {
 		t.Error(got)
 	}
 }
@@ -138,7 +137,7 @@ func TestPlanSeesTheReleaseBehindAnOldRegistration(t *testing.T) {
 	allRun(v, "4.0")
 	v.Node(3).HasBrokerRole = evidence.No()
 	v.Node(3).Running = evidence.Of(features.LatestKafka)
-	if got := text(Planner{View: v}.Latest(LatestTargets(v))); !strings.Contains(got, "--broker-only 3") {
+	if got := text(v.PlanLatest(LatestTargets(v))); !strings.Contains(got, "--broker-only 3") {
 		t.Errorf("%q", got)
 	}
 }

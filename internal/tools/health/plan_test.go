@@ -45,7 +45,7 @@ func TestCurrentClusterNeedsNoWarning(t *testing.T) {
 	v := upgradable()
 	at(v, "4.2")
 	allRun(v, "4.2")
-	if p := (Planner{View: v}).Latest(LatestTargets(v)); p.Levels != nil || text(p) != "" {
+	if p := v.PlanLatest(LatestTargets(v)); p.Levels != nil || text(p) != "" {
 		t.Errorf("%v\n%s", p.Levels, text(p))
 	}
 }
@@ -163,7 +163,7 @@ func TestLatestNeedsValidation(t *testing.T) {
 	for _, target := range targets {
 		target.Refusal = "controller 3 has not registered"
 	}
-	if p := (Planner{View: v}).Latest(targets); p.Levels != nil || len(p.Blockers) != 1 {
+	if p := v.PlanLatest(targets); p.Levels != nil || len(p.Blockers) != 1 {
 		t.Errorf("%v\n%s", p.Levels, text(p))
 	}
 }
@@ -174,7 +174,7 @@ func TestOlderReleaseHidesNoFailedValidation(t *testing.T) {
 	targets := []*Target{ReleaseTarget(33), ReleaseTarget(29)}
 	targets[0].Failure = "a reason"
 	targets[1].Accepted = true
-	if p := (Planner{View: v}).Latest(targets); p.Levels != nil || !strings.Contains(text(p), "a reason") {
+	if p := v.PlanLatest(targets); p.Levels != nil || !strings.Contains(text(p), "a reason") {
 		t.Errorf("raises %v, want only a blocker with the reason of the failure\n%s", p.Levels, text(p))
 	}
 }
@@ -210,7 +210,7 @@ func TestReleaseNeedsValidation(t *testing.T) {
 	for name, target := range map[string]*Target{"refused": {Refusal: "a reason"}, "no verdict": {Failure: "a reason"}} {
 		target.Version = 29
 		target.Levels = ReleaseTarget(29).Levels
-		p := Planner{View: upgradable()}.Release(target)
+		p := upgradable().PlanRelease(target)
 		if p.Levels != nil || len(p.Blockers) != 1 || !strings.Contains(p.Blockers[0].What, "a reason") {
 			t.Errorf("%s: raises %v, want only a blocker with the cluster's reason\n%s", name, p.Levels, text(p))
 		}
@@ -223,7 +223,7 @@ func TestPlanOfRelease(t *testing.T) {
 	allRun(v, "4.0")
 	runs(v.Node(2), "4.4")
 	v.Connection = shell.Target{"CLUSTER"}
-	p := Planner{View: v}.Release(ReleaseTarget(29))
+	p := v.PlanRelease(ReleaseTarget(29))
 	for _, want := range []string{
 		"node 1 does not support metadata.version=29 (4.2-IV1): its newest release is 4.0\nrun it with Kafka 4.2 or newer\nb",
 		"if it is gone for good: replace it under the same node.id",
@@ -243,7 +243,7 @@ func TestStaticQuorumDoesNotBlockRelease(t *testing.T) {
 	allRun(v, "4.0")
 	target := ReleaseTarget(25)
 	target.Accepted = true
-	p := Planner{View: v}.Release(target)
+	p := v.PlanRelease(target)
 	const want = "[metadata.version=25 (4.0-IV3) transaction.version=2 group.version=1]"
 	if fmt.Sprint(p.Levels) != want || !strings.Contains(text(p), "kraft.version=1 is left out") {
 		t.Errorf("%v\n%s", p.Levels, text(p))
@@ -271,7 +271,7 @@ func TestOptionalRelease(t *testing.T) {
 			n.Ranges = evidence.Of(features.Claims(false))
 		}
 		test.change(v)
-		if p := (Planner{View: v}).Latest(LatestTargets(v)); p.Optional != test.want || p.Levels != nil {
+		if p := v.PlanLatest(LatestTargets(v)); p.Optional != test.want || p.Levels != nil {
 			t.Errorf("%s: offers %q, and raises %v", name, p.Optional, p.Levels)
 		}
 	}
@@ -295,7 +295,7 @@ func TestAdviceForVoterThatIsGone(t *testing.T) {
 		v := cluster{voters: ids(1, 2, 3), static: test.static, down: ids(3)}.view()
 		test.change(v)
 		v.Connection = shell.Target{"CLUSTER"}
-		got := text(Planner{View: v}.Release(ReleaseTarget(29)))
+		got := text(v.PlanRelease(ReleaseTarget(29)))
 		if !strings.Contains(got, test.want) || strings.Contains(got, removal) == test.static {
 			t.Errorf("%s: want %q in\n%s", name, test.want, got)
 		}
@@ -326,7 +326,7 @@ func TestPlanTellsNoBrokerToRunKstorage(t *testing.T) {
 	v := upgradable()
 	allRun(v, "4.4")
 	for id, n := range v.Nodes {
-		fix := Planner{View: v}.remedy(n, features.KIP1262)
+		fix := v.remedy(n, features.KIP1262)
 		if strings.Contains(fix, "with kstorage") != v.Votes(id) {
 			t.Errorf("node %d gets the fix %q", id, fix)
 		}
@@ -348,7 +348,7 @@ func TestLatestWarnsOfANewerRelease(t *testing.T) {
 		file, _ := n.File.Get()
 		file.UnstableLevels = isUnstable
 		n.File = evidence.Of(file)
-		p := Planner{View: v}.Latest(LatestTargets(v))
+		p := v.PlanLatest(LatestTargets(v))
 		if warns := strings.Contains(text(p), "the levels of node 5 go beyond"); warns == isUnstable {
 			t.Errorf("unstable levels enabled: %v\n%s", isUnstable, text(p))
 		}

@@ -61,7 +61,7 @@ func TestHoldup(t *testing.T) {
 			target.Accepted = true
 		}
 		holdup := fmt.Sprint(v.Holdup(targets[0].Levels))
-		awaited := Planner{View: v}.Latest(targets).Awaited
+		awaited := v.PlanLatest(targets).Awaited
 		if holdup != test.holdup || (awaited != "") != test.awaits {
 			t.Errorf("%s: %s, and --latest waits for %q", name, holdup, awaited)
 		}
@@ -98,7 +98,7 @@ func TestLatestAwaitsRegistrationThroughBroker(t *testing.T) {
 			target.Refusal = "a reason"
 			target.LacksRegistration = lacksRegistration
 		}
-		if got := (Planner{View: v}).Latest(targets).Awaited; (got == "a reason") != lacksRegistration {
+		if got := v.PlanLatest(targets).Awaited; (got == "a reason") != lacksRegistration {
 			t.Errorf("lacks a registration: %t, waits for %q", lacksRegistration, got)
 		}
 	}
