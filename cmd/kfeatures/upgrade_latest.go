@@ -88,29 +88,20 @@ func (s *session) reportUnchanged(
 		text = "Only a newer release is blocked: " + staysText(present) + ".\n"
 	}
 	text += leftOutText(plan.LeftOut, o.dryRun.On)
-	if o.wait.On && o.atLeast.IsSet() {
-		// This run may repeat one that has raised the level, and whose wait has failed. It must not pass more easily.
-		if !s.JSON { // otherwise wait prints the document, with its result
-			if err := s.printUpdate(document, text); err != nil {
-				return err
-			}
-		}
-		return s.wait(ctx, o, cluster, []features.Level{present}, document)
-	}
-	if isBlocked || !o.wait.On {
+	waits := o.wait.On && (o.atLeast.IsSet() || !isBlocked)
+	if !waits {
 		return s.printUpdate(document, text)
 	}
-	if s.JSON { // the document has the result of the wait
-		document.Nodes = s.confirm(ctx, cluster, present).Nodes
-		return s.printUpdate(document, "")
+	if !s.JSON { // the document has the result of the wait, so it comes last
+		if err := s.printUpdate(document, text); err != nil {
+			return err
+		}
 	}
-	if err := s.printUpdate(document, text); err != nil {
-		return err
+	if o.atLeast.IsSet() {
+		// This run may repeat one that has raised the level, and whose wait has failed. It must not pass more easily.
+		return s.wait(ctx, o, cluster, []features.Level{present}, document)
 	}
-	if reported := s.confirm(ctx, cluster, present); reported.Nodes != nil {
-		return s.Result(nil, reportedText(cluster.NodeKind(), reported))
-	}
-	return nil
+	return s.printReported(cluster, document, s.confirm(ctx, cluster, present))
 }
 
 // confirm returns the nodes if all report the present level, and else warns. An earlier run may have raised the level,
