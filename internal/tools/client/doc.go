@@ -39,5 +39,5 @@
 //	surveyor.awaitRegistrations  before a plan, while a node runs a newer release than it has registered
 //	PlanLatest                   makes new plans while only restarting voters block upgrade --latest
 //	voterWait                    repeats an update that the leader refuses until it has heard from each voter
-//	levelWait                    after an update, until each voter is listed (listingCheck) and reports the levels
+//	levelWait                    after an update, until each voter is listed (checkListed) and reports the levels
 package client

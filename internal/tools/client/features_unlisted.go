@@ -6,26 +6,17 @@ import (
 	"kstorage/internal/tools/health"
 )
 
-// listingCheck compares the controllers that a node lists with the voters, in each attempt of a wait. The leader of a
-// dynamic quorum accepts most levels without the registration of a voter, so no refusal shows that one is missing.
+// checkListed compares the controllers that a node lists with the voters. The leader of a dynamic quorum accepts most
+// levels without the registration of a voter, so no refusal shows that one is missing. It returns a behindError while a
+// voter may still come to be listed. The warnings are about the voters that will not be listed.
 //
 // It needs Options.Controllers. That implies 3.7-IV0 or newer, where controllers register.
-type listingCheck struct{ unlisted health.UnlistedVoters }
-
-func newListingCheck(c *Cluster) *listingCheck {
-	// A cluster with a voter that is never listed must also pass with a short timeout.
-	limit := min(voterReportTime, c.options.Settings.Timeout/2)
-	return &listingCheck{unlisted: health.UnlistedVoters{RegistrationTime: limit}}
-}
-
-// check returns a behindError while a voter may still come to be listed. The warnings are about the voters that will
-// not be listed.
-func (l *listingCheck) check(q *health.Quorum, listed []Node) (warnings []string, err error) {
+func (w *levelWait) checkListed(q *health.Quorum, listed []Node) (warnings []string, err error) {
 	var ids []int32
 	for _, n := range listed {
 		ids = append(ids, n.ID)
 	}
-	overdue, expected := l.unlisted.Add(q, ids)
+	overdue, expected := w.unlisted.Add(q, ids)
 	if expected != nil {
 		return nil, pendingError{behindError{error: expected}}
 	}

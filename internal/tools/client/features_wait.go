@@ -38,7 +38,9 @@ func (e behindError) Unwrap() error { return e.error }
 // voters, and for the other controllers that are up.
 func (f Features) Wait(ctx context.Context, levels []features.Level) (Reported, error) {
 	c := f.cluster
-	w := levelWait{cluster: c, levels: levels, listing: newListingCheck(c)}
+	w := levelWait{cluster: c, levels: levels}
+	// A cluster with a voter that is never listed must also pass with a short timeout.
+	w.unlisted.RegistrationTime = min(voterReportTime, c.options.Settings.Timeout/2)
 	err := c.retry(ctx, task{doing: "confirm the levels on every " + c.NodeKind()}, w.attempt)
 	if err == nil {
 		return w.Reported, nil
@@ -62,7 +64,7 @@ type levelWait struct {
 	Reported // by the last attempt
 	cluster  *Cluster
 	levels   []features.Level
-	listing  *listingCheck
+	unlisted health.UnlistedVoters
 
 	hintAtEntries string // a further line of advice, or ""
 }
@@ -123,7 +125,7 @@ func (w *levelWait) checkControllers(ctx context.Context) error {
 		w.cluster.discovery.keepFound()
 		return err
 	}
-	w.Unseen, err = w.listing.check(q, voters)
+	w.Unseen, err = w.checkListed(q, voters)
 	if err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 	})
 	for i, r := range reports {
 		n := v.Node(ids[i])
-		isOutdated := s.addRanges(n, r)
+		s.addRanges(n, r)
 		n.AppliesMetadata = r.appliesMetadata
 		n.RunsWithZooKeeper = r.usesZooKeeper
 		if r.usesZooKeeper && !s.cluster.options.Controllers {
@@ -66,7 +66,7 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 		}
 		s.addSettings(n, r)
 		neverRenews := n.Broker.IsYes() && n.HasBrokerRole.IsNo()
-		if isOutdated && !neverRenews {
+		if n.RunsNewerRelease() && !neverRenews {
 			outdated = append(outdated, n.ID)
 		}
 	}
@@ -98,12 +98,11 @@ func (s *surveyor) needsSettings(id int32) bool {
 	return s.Stopping != nil || s.Upgrade || mayJoin || asksRoles
 }
 
-// addRanges keeps the ranges of a registration, because the leader decides by those. It reports whether the node runs a
-// newer release.
-func (s *surveyor) addRanges(n *health.Node, r nodeReport) (outdated bool) {
+// addRanges keeps the ranges of a registration, because the leader decides by those.
+func (s *surveyor) addRanges(n *health.Node, r nodeReport) {
 	ranges, known := r.ranges.Get()
 	if !known {
-		return false
+		return
 	}
 	if n.Ranges.IsUnknown() {
 		n.Support(ranges)
@@ -113,8 +112,6 @@ func (s *surveyor) addRanges(n *health.Node, r nodeReport) (outdated bool) {
 	}
 	running := features.MetadataVersion(features.RangeOf(ranges, features.MetadataVersionName).Max)
 	n.Running = evidence.Of(running)
-	registered, _ := n.Newest.Get()
-	return running > registered
 }
 
 // askNode tries the addresses of a node in turn, until one has given what the survey needs.

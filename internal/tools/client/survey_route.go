@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 
-	"kstorage/features"
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/health"
@@ -14,7 +13,7 @@ import (
 func (c *Cluster) routeWarnings(ctx context.Context, v *health.View) []string {
 	server := c.options.Server
 	q := v.Watch.Last
-	level := features.MetadataVersion(v.Level(features.MetadataVersionName).Level)
+	level := health.VersionIn(v.Levels)
 	if server == nil || server.Config == nil || !server.Config.IsBroker || q.Dynamic() || level.SupportsClusterID() {
 		return nil
 	}

@@ -24,15 +24,12 @@ func (r Registrations) Unregister(
 	t := task{doing: fmt.Sprintf("unregister node %d", id)}
 	var has health.Registrations
 	survey := Survey{Doing: t.doing, Partitions: true, ExpectGone: &id}
-	v, refusal, err := r.awaitVerdict(ctx, survey, func(v *health.View) (refusal *problem.Problem) {
+	v, refusal, err := r.awaitVerdict(ctx, survey, warn, func(v *health.View) (refusal *problem.Problem) {
 		has, refusal = health.CanUnregister(v, id, force)
 		return refusal
 	})
 	if err != nil {
 		return done, err
-	}
-	for _, text := range v.Unseen {
-		warn(text)
 	}
 	if force && v.Partitions.IsUnknown() {
 		warn(v.Partitions.Reason())
@@ -76,9 +73,9 @@ func (r Registrations) Unregister(
 type unregisterJudge func(*health.View) *problem.Problem
 
 // awaitVerdict returns a view and the verdict on it. It waits while the verdict is health.ErrTooEarly, as for a broker
-// that is not fenced yet.
+// that is not fenced yet. It calls warn with what the view lacks.
 func (r Registrations) awaitVerdict(
-	ctx context.Context, survey Survey, judge unregisterJudge,
+	ctx context.Context, survey Survey, warn func(string), judge unregisterJudge,
 ) (v *health.View, refusal *problem.Problem, err error) {
 	tooEarly := func(v *health.View) string {
 		refusal = judge(v)
@@ -88,15 +85,18 @@ func (r Registrations) awaitVerdict(
 		return ""
 	}
 	v, _, err = survey.Run(ctx, r.cluster)
-	if err != nil {
-		return nil, nil, err
-	}
-	if tooEarly(v) != "" {
+	if err == nil && tooEarly(v) != "" {
 		survey.Pending = tooEarly
 		v, _, err = survey.Run(ctx, r.cluster)
 		setFix(err, "check that the broker has stopped; to wait longer, pass --timeout")
 	}
-	return v, refusal, err
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, text := range v.Unseen {
+		warn(text)
+	}
+	return v, refusal, nil
 }
 
 func (r Registrations) unregisterBroker(ctx context.Context, id int32) error {

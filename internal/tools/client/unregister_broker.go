@@ -16,12 +16,9 @@ func (r Registrations) UnregisterBrokerOnly(ctx context.Context, id int32, dryRu
 	t := task{doing: fmt.Sprintf("unregister broker %d", id)}
 	survey := Survey{Doing: t.doing, Partitions: true, Settings: true, ExpectGone: &id, FormerBroker: &id}
 	judge := lasting(func(v *health.View) *problem.Problem { return health.CanUnregisterBroker(v, id) })
-	v, refusal, err := r.awaitVerdict(ctx, survey, judge)
+	_, refusal, err := r.awaitVerdict(ctx, survey, warn, judge)
 	if err != nil {
 		return err
-	}
-	for _, text := range v.Unseen {
-		warn(text)
 	}
 	if refusal != nil || dryRun {
 		return t.failed(finding(refusal))

@@ -34,7 +34,7 @@ func (w *Watch) StoppedVoters() *problem.Problem {
 // OldVoters returns a problem for each voter that keeps the quorum static, if one of the levels would make it dynamic.
 func (v *View) OldVoters(levels []features.Level) (problems []*problem.Problem) {
 	for _, n := range v.members() {
-		if v.keepsStatic(n, levels) && !n.runsNewerRelease() {
+		if v.keepsStatic(n, levels) && !n.RunsNewerRelease() {
 			problems = append(problems, &problem.Problem{
 				What: fmt.Sprintf("voter %d has registered with Kafka %s, which keeps the quorum static", n.ID, n.release()),
 				Fix:  "run it with Kafka 4.1 or newer, or with kstorage, then repeat this command",
@@ -78,13 +78,13 @@ func (v *View) Holdup(levels []features.Level) (h Holdup) {
 
 // mayRenewRegistration reports whether a node is a voter that may be about to register with a newer release.
 func (v *View) mayRenewRegistration(n *Node) bool {
-	mayBeNewer := n.Running.IsUnknown() || n.runsNewerRelease()
+	mayBeNewer := n.Running.IsUnknown() || n.RunsNewerRelease()
 	isFormerBroker := n.Broker.IsYes() && n.HasBrokerRole.IsNo() // nothing renews its registration as a broker
 	return v.Votes(n.ID) && mayBeNewer && !isFormerBroker
 }
 
-// runsNewerRelease reports whether a node is seen to run a newer release than it has registered.
-func (n *Node) runsNewerRelease() bool {
+// RunsNewerRelease reports whether a node is seen to run a newer release than it has registered.
+func (n *Node) RunsNewerRelease() bool {
 	running, responds := n.Running.Get()
 	registered, _ := n.Newest.Get()
 	return responds && running > registered

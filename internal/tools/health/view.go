@@ -137,9 +137,7 @@ func (v *View) SetLevels(finalized []features.Level, q *Quorum) {
 	slices.SortFunc(v.Levels, func(a, b features.Level) int { return strings.Compare(a.Name, b.Name) })
 }
 
-func (v *View) metadataVersion() features.MetadataVersion {
-	return features.MetadataVersion(v.Level(features.MetadataVersionName).Level)
-}
+func (v *View) metadataVersion() features.MetadataVersion { return VersionIn(v.Levels) }
 
 // Votes reports whether a voter has this node id.
 func (v *View) Votes(id int32) bool {
