@@ -9,8 +9,6 @@ import (
 
 	"kstorage/format"
 	"kstorage/internal/base/problem"
-	"kstorage/internal/kraft/wire"
-	"kstorage/internal/tools/remote"
 	"kstorage/internal/tools/rendezvous"
 	"kstorage/metaprops"
 )
@@ -45,9 +43,8 @@ func (q Quorum) guardBroker(ctx context.Context, n *node, o format.Options) erro
 
 // awaitBroker judges the leader's metadata until the broker passes, or until ctx ends.
 func (q Quorum) awaitBroker(ctx context.Context, n *joiningNode) error {
-	reporter := newWaitReporter(q.Waits)
-	var waits *problem.Problem
-	for pause := minPause; ; pause = min(2*pause, maxPause) {
+	waiter := newWaiter(q.Waits)
+	for {
 		view, obstacle := n.readCluster(ctx, q.addresses())
 		isEmpty := len(n.dirs.In(metaprops.Formatted)) == 0
 		switch {
@@ -61,14 +58,8 @@ func (q Quorum) awaitBroker(ctx context.Context, n *joiningNode) error {
 			n.warnOfMinInSync(view.metadata.Image)
 			return n.giveUpReplicas(view)
 		}
-		if !remote.Expired(ctx) || waits == nil { // the last round explains the wait better than a cancellation
-			waits = obstacle
-		}
-		if !remote.Expired(ctx) {
-			reporter.report(waits)
-		}
-		if !wire.Sleep(ctx, pause) {
-			return n.timedOut(waits)
+		if !waiter.wait(ctx, obstacle) {
+			return n.timedOut(waiter.reason)
 		}
 	}
 }

@@ -176,7 +176,7 @@ func (m *host) next() rendezvous.Step {
 }
 
 func (m *host) run(ctx context.Context) (Result, error) {
-	reporter := newWaitReporter(m.Waits)
+	waiter := newWaiter(m.Waits)
 	ticks := time.Tick(maxPause / 2)
 	listened := time.After(time.Until(m.listenUntil))
 	for {
@@ -191,7 +191,7 @@ func (m *host) run(ctx context.Context) (Result, error) {
 		if step.Action != rendezvous.Wait && step.Action != rendezvous.Join {
 			continue
 		}
-		reporter.report(m.withRollback(m.waitsFor(step)))
+		waiter.report(m.withRollback(m.waitsFor(step)))
 		select {
 		case <-m.changed:
 		case <-ticks:

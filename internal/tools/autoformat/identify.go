@@ -13,7 +13,6 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/problem"
-	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/remote"
 )
 
@@ -39,9 +38,8 @@ func (q Quorum) identify(ctx context.Context, timeout time.Duration) (identity, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	reporter := newWaitReporter(q.Waits)
-	var waits *problem.Problem
-	for pause := minPause; ; pause = min(2*pause, maxPause) {
+	waiter := newWaiter(q.Waits)
+	for {
 		all := askIdentities(ctx, connect, q.addresses())
 		found := slices.DeleteFunc(slices.Clone(all), func(id identity) bool { return id.err != nil })
 		if len(found) > 0 {
@@ -51,14 +49,8 @@ func (q Quorum) identify(ctx context.Context, timeout time.Duration) (identity, 
 		if err := q.hopeless(all); err != nil {
 			return identity{}, err
 		}
-		if !remote.Expired(ctx) || waits == nil { // the last round explains the wait better than a cancellation
-			waits = q.waitsForID(all)
-		}
-		if !remote.Expired(ctx) {
-			reporter.report(waits)
-		}
-		if !wire.Sleep(ctx, pause) {
-			return identity{}, noIDWithin(timeout, waits)
+		if !waiter.wait(ctx, q.waitsForID(all)) {
+			return identity{}, noIDWithin(timeout, waiter.reason)
 		}
 	}
 }
