@@ -20,11 +20,8 @@ func (q Quorum) guardBroker(ctx context.Context, n *node, o format.Options) erro
 	if err != nil || len(plan.Format)+len(plan.Identified) == 0 { // the caller's plan reports the error
 		return nil
 	}
-	if o.ClusterID != nil {
-		n.required = *o.ClusterID
-	} else {
-		n.required, _ = n.dirs.ClusterID()
-	}
+	n.required = plan.ClusterID
+	n.voters = q.addresses()
 	if o.ClusterID == nil && n.dirs.metadata().State == metaprops.Formatted {
 		var log ownLog
 		n.dirs, log = readBroker(n.dirs, n.Config.NodeID)
@@ -33,6 +30,9 @@ func (q Quorum) guardBroker(ctx context.Context, n *node, o format.Options) erro
 			return nil
 		}
 		n.loss = newLoss(hasReplicas, n.dirs, log)
+		if locked := findRunningServer(plan); locked != nil { // addBesideServer has the reason
+			return n.mustStopFirst(q.Option, n.loss, locked)
+		}
 	}
 	connect, _, err := q.connector() // identify has its warnings
 	if err != nil {
@@ -45,7 +45,7 @@ func (q Quorum) guardBroker(ctx context.Context, n *node, o format.Options) erro
 func (q Quorum) awaitBroker(ctx context.Context, n *joiningNode) error {
 	waiter := newWaiter(q.Waits)
 	for {
-		view, obstacle := n.readCluster(ctx, q.addresses())
+		view, obstacle := n.readCluster(ctx)
 		isEmpty := len(n.dirs.In(metaprops.Formatted)) == 0
 		switch {
 		case obstacle == nil:
@@ -66,13 +66,13 @@ func (q Quorum) awaitBroker(ctx context.Context, n *joiningNode) error {
 
 // readCluster reads the metadata of the first leader that a controller names and that responds. Otherwise it returns
 // what to wait for.
-func (n *joiningNode) readCluster(ctx context.Context, addresses []string) (clusterView, *problem.Problem) {
+func (n *joiningNode) readCluster(ctx context.Context) (clusterView, *problem.Problem) {
 	var requests sync.WaitGroup
 	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	responses := make(chan report, len(addresses))
-	for _, address := range addresses {
+	responses := make(chan report, len(n.voters))
+	for _, address := range n.voters {
 		requests.Go(func() {
 			c := n.connect(address)
 			defer c.Close()
@@ -81,7 +81,7 @@ func (n *joiningNode) readCluster(ctx context.Context, addresses []string) (clus
 	}
 	var failure *problem.Problem
 	reports := map[string]report{}
-	for range addresses {
+	for range n.voters {
 		r := <-responses
 		reports[r.address] = r
 		if isDenied(r.err) {
@@ -99,7 +99,7 @@ func (n *joiningNode) readCluster(ctx context.Context, addresses []string) (clus
 		failure = n.silentLeader(r, read.err)
 		failure.Fix = cmp.Or(read.fix, failure.Fix)
 	}
-	s := surveyOf(n.Config, addresses, reports, rendezvous.Status{})
+	s := surveyOf(n.Config, n.voters, reports, rendezvous.Status{})
 	return clusterView{}, cmp.Or(failure, &problem.Problem{
 		What:  fmt.Sprintf("a leader that knows the replicas of broker %d", n.Config.NodeID),
 		Where: strings.Join(s.states, "; "),

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/base/disk"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
@@ -20,6 +21,7 @@ func (m *machine) guardOfQuorum() string {
 	o.Format.IgnoreFormatted = true
 	q := Quorum{Config: o.Config, Random: o.Format.Random, DryRun: o.DryRun, Timeout: o.Timeout, Waits: o.Waits}
 	q.Dial = o.Dial
+	q.Option = "--cluster-id-from-quorum"
 	completed, err := q.Complete(m.t.Context(), o.Format)
 	return textOf(Result{Outcome: "passes", Warnings: completed.Warnings}, err)
 }
@@ -49,6 +51,14 @@ func TestClusterIDFromQuorumGuardsReplicas(t *testing.T) {
 			b.remove("d2")
 			clear(b.peers)
 		}, waitsFor + "a leader"},
+		{"a disk is added beside the running broker", func(b *usedBroker, _ *fakeLeader) {
+			b.set("log.dirs=$/d1,$/d2,$/d3")
+			b.fail("Lock", "d1/"+logdir.LockFile, disk.ErrLocked)
+		}, "passes$"},
+		{"a disk is replaced beside it", func(b *usedBroker, _ *fakeLeader) {
+			b.remove("d2")
+			b.fail("Lock", "d1/"+logdir.LockFile, disk.ErrLocked)
+		}, "error.*has lost replicas, so --cluster-id-from-quorum .* only while the broker is stopped"},
 		{"no leader", func(b *usedBroker, l *fakeLeader) {
 			loseAll(b)
 			l.LeaderID = raft.None

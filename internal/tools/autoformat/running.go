@@ -38,16 +38,16 @@ func (n *formattedNode) addBesideServer(locked *format.DirError) (Result, error)
 	if n.Config.IsBroker {
 		dirs, log := readBroker(n.dirs, n.Config.NodeID)
 		if hasReplicas := dirs.hasReplicas(log, n.Config.NodeID); !hasReplicas.IsYes() {
-			return Result{}, n.mustStopFirst(newLoss(hasReplicas, dirs, log), locked)
+			return Result{}, n.mustStopFirst("--auto", newLoss(hasReplicas, dirs, log), locked)
 		}
 	}
 	return n.addDirectories()
 }
 
-func (n *formattedNode) mustStopFirst(l *loss, locked *format.DirError) error {
+func (n *node) mustStopFirst(option string, l *loss, locked *format.DirError) error {
 	return &problem.Problem{
-		What: fmt.Sprintf("broker %d %s, so --auto formats a new directory only while the broker is stopped",
-			n.Config.NodeID, l.verb()),
+		What: fmt.Sprintf("broker %d %s, so %s formats a new directory only while the broker is stopped",
+			n.Config.NodeID, l.verb(), option),
 		Where: locked.Error(),
 		Fix:   "check that the disks are mounted. If they are, stop the broker, and run the command again",
 		Err:   locked,
