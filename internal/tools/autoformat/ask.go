@@ -176,14 +176,15 @@ func askClusterID(ctx context.Context, c *remote.Client) (string, error) {
 // whyNoClusterID explains UNSUPPORTED_VERSION. A controller sends it below 3.7-IV0, and before it has loaded the
 // metadata.
 func whyNoClusterID(ctx context.Context, c *remote.Client) error {
-	level, known := askKnownLevel(ctx, c).Get()
-	if known && !level.SupportsControllerRegistration() {
+	level, _ := askLevel(ctx, c)
+	if level.Known() && !level.SupportsControllerRegistration() {
 		return errOldLevel
 	}
 	return errNotLoaded
 }
 
-// askLevel returns the metadata.version that a controller reports, or 0.
+// askLevel returns the metadata.version that a controller reports, or 0. Until it has loaded the metadata, Kafka 3.9
+// reports 3.0-IV1, which is no known level.
 func askLevel(ctx context.Context, c *remote.Client) (features.MetadataVersion, error) {
 	versions, err := remote.Query[*kmsg.ApiVersionsResponse](ctx, c, raftrpc.NewApiVersionsRequest())
 	if err != nil {
@@ -195,16 +196,4 @@ func askLevel(ctx context.Context, c *remote.Client) (features.MetadataVersion, 
 		}
 	}
 	return 0, nil
-}
-
-// askKnownLevel returns the metadata.version that a controller has loaded.
-func askKnownLevel(ctx context.Context, c *remote.Client) evidence.Value[features.MetadataVersion] {
-	level, err := askLevel(ctx, c)
-	if err != nil {
-		return evidence.Missing[features.MetadataVersion]("%v", err)
-	}
-	if !level.Known() { // Kafka 3.9 reports 3.0-IV1 until it has loaded the metadata
-		return evidence.Missing[features.MetadataVersion]("the controller %v", errNotLoaded)
-	}
-	return evidence.Of(level)
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"kstorage/features"
-	"kstorage/internal/base/evidence"
+	"kstorage/internal/tools/remote"
 	"kstorage/internal/tools/rendezvous"
 )
 
@@ -37,8 +37,8 @@ func (n *formattedNode) checkRewrite(ctx context.Context) error {
 	if err != nil || len(plan.Rewritten) == 0 {
 		return err
 	}
-	level, known := n.clusterLevel(ctx, plan.ClusterID).Get()
-	if !known || !isTooNew(level, n.rewriteFor, n.Format.Unstable) {
+	level := n.clusterLevel(ctx, plan.ClusterID)
+	if !level.Known() || !isTooNew(level, n.rewriteFor, n.Format.Unstable) {
 		return nil
 	}
 	p := tooNew(level, n.rewriteFor)
@@ -46,33 +46,25 @@ func (n *formattedNode) checkRewrite(ctx context.Context) error {
 	return p
 }
 
-// clusterLevel asks each peer once for the metadata.version of a cluster.
-func (n *formattedNode) clusterLevel(ctx context.Context, clusterID string) evidence.Value[features.MetadataVersion] {
+// clusterLevel asks each peer once for the metadata.version of a cluster. It returns 0 if none reports a known level.
+func (n *formattedNode) clusterLevel(ctx context.Context, clusterID string) features.MetadataVersion {
 	connect, err := n.connector()
 	if err != nil {
-		return evidence.Missing[features.MetadataVersion]("%v", err)
+		return 0
 	}
 	ctx, cancel := context.WithTimeout(ctx, levelCheckTimeout)
 	defer cancel()
-	levels := make(chan evidence.Value[features.MetadataVersion])
-	for _, address := range n.peers() {
-		go func() {
-			c := connect(address)
-			defer c.Close()
-			r := ask(ctx, c, address, rendezvous.Status{}, clusterID)
-			if r.HasLeader && r.ClusterID == clusterID {
-				levels <- askKnownLevel(ctx, c)
-			} else {
-				levels <- evidence.Missing[features.MetadataVersion]("%s", r.state())
-			}
-		}()
-	}
-	var level evidence.Value[features.MetadataVersion]
-	for range n.peers() {
-		reported := <-levels
-		if level.IsUnknown() {
-			level = reported
+	levels := remote.AskAll(n.peers(), func(address string) features.MetadataVersion {
+		c := connect(address)
+		defer c.Close()
+		r := ask(ctx, c, address, rendezvous.Status{}, clusterID)
+		if !r.HasLeader || r.ClusterID != clusterID {
+			return 0
 		}
-	}
-	return level
+		if level, _ := askLevel(ctx, c); level.Known() {
+			return level
+		}
+		return 0
+	})
+	return cmp.Or(levels...)
 }
