@@ -47,9 +47,9 @@ func (n *joiningNode) warnOfDefaults(ctx context.Context, leader remote.Member, 
 // judgeNewCluster holds back a broker whose min.insync.replicas would have no effect, while the cluster has no topic.
 // Once it has topics, a missing broker would not protect them, and would only leave them fewer replicas.
 func (n *joiningNode) judgeNewCluster(view clusterView) *problem.Problem {
-	topics, _ := view.metadata.Image.Topics()
+	topics, _ := view.image.Topics()
 	isNew := topics == 0 && !view.skipped.Replicas
-	overridden := overriddenMinInSync(n.Config, view.metadata.Image)
+	overridden := overriddenMinInSync(n.Config, view.image)
 	if overridden == "" || !isNew || n.Kstorage { // a kstorage broker stores no topics
 		return nil
 	}

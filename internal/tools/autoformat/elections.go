@@ -16,7 +16,7 @@ const maxDeclared = 2000
 // fixEndangered returns the ways out for a fenced broker that could lead these replicas, which it has lost.
 func (n *joiningNode) fixEndangered(view clusterView, endangered []replica) string {
 	return "check that the disk is mounted. If it is lost, follow the steps that this command prints before you start " +
-		"another broker:\n" + n.planCommand(view.metadata.Image, endangered) +
+		"another broker:\n" + n.planCommand(view.image, endangered) +
 		"\n" + n.fixNoBroker(view, endangered) +
 		"\nonly if no other replica has the data, give up the records of these partitions: " + n.acceptCommand()
 }
@@ -24,7 +24,7 @@ func (n *joiningNode) fixEndangered(view clusterView, endangered []replica) stri
 // fixNoBroker says how to get the plan while all brokers are down. The order of their starts can decide which records
 // survive, so the plan comes first wherever a controller can give it.
 func (n *joiningNode) fixNoBroker(view clusterView, endangered []replica) string {
-	if !view.metadata.Image.MetadataVersion().SupportsControllerRegistration() {
+	if !view.image.MetadataVersion().SupportsControllerRegistration() {
 		return "below metadata.version 3.7-IV0, only brokers serve that command. If none runs, save the replicas, " +
 			"and then start only one other broker. Warning: " + election.StartWarning
 	}

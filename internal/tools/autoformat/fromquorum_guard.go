@@ -55,7 +55,7 @@ func (q Quorum) awaitBroker(ctx context.Context, n *joiningNode) error {
 			return nil
 		}
 		if obstacle == nil {
-			n.warnOfMinInSync(view.metadata.Image)
+			n.warnOfMinInSync(view.image)
 			return n.giveUpReplicas(view)
 		}
 		if !waiter.wait(ctx, obstacle) {

@@ -331,7 +331,7 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 		m.postpone(obstacle)
 		return false, nil
 	}
-	m.joining.warnOfDefaults(ctx, read.leader, view.metadata.Image)
+	m.joining.warnOfDefaults(ctx, read.leader, view.image)
 	m.result, err = m.joining.admit(view, address)
 	return err == nil, err
 }

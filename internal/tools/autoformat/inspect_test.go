@@ -18,14 +18,12 @@ import (
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/storage/logdir"
-	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/testing/nodetest"
-	"kstorage/internal/tools/backup"
 	"kstorage/internal/tools/health"
 )
 
 func viewOf(image *metadata.Image) clusterView {
-	return clusterView{leader: "n2:9093", metadata: &backup.Backup{Snapshot: storedlog.Snapshot{Image: image}}}
+	return clusterView{leader: "n2:9093", image: image}
 }
 
 func (m *machine) node() *joiningNode {
@@ -70,7 +68,7 @@ func TestJoinNeedsEvidence(t *testing.T) {
 			level := &record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(features.LatestKafka)}
 			must(t, image.Replay(level, 0))
 			c.view.leader = "n2:9093"
-			c.view.metadata = viewOf(image).metadata
+			c.view.image = image
 			p := newMachine(t, "controller", c.list).node().judgeJoin(c.view)
 			if (p == nil) != (c.want == "") {
 				t.Fatalf("the node waits for %v", p)
@@ -163,7 +161,7 @@ func TestJoinWithoutPermissionWarns(t *testing.T) {
 	b.remove("m", "d1", "d2")
 	n := b.node()
 	view := viewOf(b.image)
-	view.metadata.Header.ClusterID = testCluster
+	view.clusterID = testCluster
 	view.idInUse = evidence.Unknown("no permission")
 	_, err := n.admit(view, "n2:9093")
 	must(t, err)

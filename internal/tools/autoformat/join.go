@@ -16,7 +16,6 @@ import (
 	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
-	"kstorage/internal/tools/backup"
 	"kstorage/internal/tools/remote"
 )
 
@@ -32,7 +31,6 @@ type joiningNode struct {
 
 // admit formats a node that has passed the guards, for the cluster that the controller at address has reported.
 func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
-	image := view.metadata.Image
 	if view.idInUse.IsUnknown() && !n.rejoinsAfterLoss() {
 		n.warn("cannot see whether another machine runs as node %d: %s", n.Config.NodeID, view.idInUse.Reason())
 	}
@@ -40,7 +38,7 @@ func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
 		n.warnOfSkipped("the leader's metadata log", view.skipped)
 	}
 	if n.Config.IsBroker {
-		n.warnOfLayout(image.ViewOf(n.Config.NodeID))
+		n.warnOfLayout(view.image.ViewOf(n.Config.NodeID))
 	}
 	n.warnOfAddresses(view)
 	if err := n.giveUpReplicas(view); err != nil {
@@ -49,7 +47,7 @@ func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
 	if n.rejoinsAfterLoss() {
 		return n.addDirectories()
 	}
-	result, err := n.join(view.metadata, address)
+	result, err := n.join(view, address)
 	if err != nil || !n.AcceptLostReplicas {
 		return result, err
 	}
@@ -58,23 +56,22 @@ func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
 
 // giveUpReplicas prepares the start of a node that has passed judgeBroker, without any replicas that it has lost.
 func (n *joiningNode) giveUpReplicas(view clusterView) error {
-	image := view.metadata.Image
-	n.warnOfOtherDisk(image.ViewOf(n.Config.NodeID))
+	n.warnOfOtherDisk(view.image.ViewOf(n.Config.NodeID))
 	if !n.Config.IsBroker {
 		return nil
 	}
 	if !n.AcceptLostReplicas {
-		n.warnOfOfflinePartitions(image)
+		n.warnOfOfflinePartitions(view.image)
 	}
-	if view.skipped.Replicas || isEligibleWithoutData(image, n.Config.NodeID, n.dirs.partitions()) {
+	if view.skipped.Replicas || isEligibleWithoutData(view.image, n.Config.NodeID, n.dirs.partitions()) {
 		return n.forgetCleanShutdown()
 	}
 	return nil
 }
 
 // levelOf returns the level for the files of a node that joins. Those of the lowest known level also suit older ones.
-func levelOf(cluster *backup.Backup) features.MetadataVersion {
-	level := cluster.Image.MetadataVersion()
+func levelOf(view clusterView) features.MetadataVersion {
+	level := view.image.MetadataVersion()
 	if level == 0 { // its record was skipped
 		return 0
 	}
@@ -82,9 +79,9 @@ func levelOf(cluster *backup.Backup) features.MetadataVersion {
 }
 
 // manualCommand returns the command with which the node joins without the guards.
-func (n *joiningNode) manualCommand(cluster *backup.Backup) shell.Command {
-	o, _ := atLevel(n.joinOptions(cluster.Header.ClusterID), levelOf(cluster))
-	typedID := javatext.UndoLatin1(cluster.Header.ClusterID)
+func (n *joiningNode) manualCommand(view clusterView) shell.Command {
+	o, _ := atLevel(n.joinOptions(view.clusterID), levelOf(view))
+	typedID := javatext.UndoLatin1(view.clusterID)
 	command := n.Config.Arguments.Kstorage("format").WithOption("--cluster-id", typedID)
 	if o.Controller {
 		command = command.With("--no-initial-controllers")
@@ -99,9 +96,9 @@ func (n *joiningNode) manualCommand(cluster *backup.Backup) shell.Command {
 }
 
 // join formats the node with the id of a cluster that the controller at address has reported.
-func (n *joiningNode) join(cluster *backup.Backup, address string) (Result, error) {
-	id := cluster.Header.ClusterID
-	level := levelOf(cluster)
+func (n *joiningNode) join(view clusterView, address string) (Result, error) {
+	id := view.clusterID
+	level := levelOf(view)
 	lacksID := isBrokerWithoutID(n.Config, n.dirs)
 	if lacksID && level.SupportsClusterID() {
 		return n.leaveWithoutID(level)
@@ -110,7 +107,7 @@ func (n *joiningNode) join(cluster *backup.Backup, address string) (Result, erro
 	if n.Format.ClusterID == nil {
 		o.ClusterIDFrom = "the controller at " + address
 	}
-	wasMember := cluster.Image.Broker(o.NodeID) != nil || cluster.Image.Controller(o.NodeID) != nil
+	wasMember := view.image.Broker(o.NodeID) != nil || view.image.Controller(o.NodeID) != nil
 	o.Server = n.joiningServer(level, wasMember)
 	o, err := atLevel(o, level)
 	if err != nil {
@@ -138,9 +135,9 @@ func (n *joiningNode) join(cluster *backup.Backup, address string) (Result, erro
 		r.Warnings = append(r.Warnings, kafkaCannotJoin(level, n.Config))
 	}
 	if o.Controller && !o.StaticVoters {
-		n.adviseOnVote(&r, cluster.Header.Voters, n.serverAt(level, o.Server), address)
+		n.adviseOnVote(&r, view.voterSet, n.serverAt(level, o.Server), address)
 	}
-	if o.Controller && o.StaticVoters && cluster.Image.Controller(o.NodeID) != nil {
+	if o.Controller && o.StaticVoters && view.image.Controller(o.NodeID) != nil {
 		n.warn("the cluster knows voter %d with another disk. If that disk is not lost, mount it instead", o.NodeID)
 	}
 	return r, nil

@@ -326,7 +326,7 @@ func TestCombinedNodeWithoutItsLog(t *testing.T) {
 			t.Errorf("an observer waits for %v", p)
 		}
 		own := uuid.UUID(n.dirs.metadata().Properties.DirectoryID)
-		view.metadata.Header.Voters = []raft.Voter{{Key: raft.ReplicaKey{NodeID: 1, DirectoryID: own}}}
+		view.voterSet = []raft.Voter{{Key: raft.ReplicaKey{NodeID: 1, DirectoryID: own}}}
 		matches(t, fmt.Sprint(n.judgeJoin(view)), `voter 3 to catch up`)
 	})
 }

@@ -68,16 +68,15 @@ func (n *joiningNode) isEndangered(image *metadata.Image, r replica) bool {
 
 // judgeReplicas returns what a broker must wait for, or nil.
 func (n *joiningNode) judgeReplicas(view clusterView) *problem.Problem {
-	image := view.metadata.Image
 	id := n.Config.NodeID
-	if p := n.judgeMisplaced(image); p != nil {
+	if p := n.judgeMisplaced(view.image); p != nil {
 		return p
 	}
-	endangered := n.endangeredReplicas(image)
+	endangered := n.endangeredReplicas(view.image)
 	if endangered == nil {
 		return nil
 	}
-	if b := image.Broker(id); b != nil && !b.Fenced {
+	if b := view.image.Broker(id); b != nil && !b.Fenced {
 		fix := "if that takes longer than broker.session.timeout.ms, check that the quorum commits: " +
 			n.controllerAt(view.leader).Kstorage("status").String()
 		if !view.idInUse.IsNo() {
@@ -92,7 +91,7 @@ func (n *joiningNode) judgeReplicas(view clusterView) *problem.Problem {
 	return &problem.Problem{
 		What:  fmt.Sprintf("other leaders: the empty broker %d could lead partitions and truncate their other replicas", id),
 		Where: abbreviate(endangered),
-		Fix:   n.doubtAbout(image, endangered) + n.fixEndangered(view, endangered),
+		Fix:   n.doubtAbout(view.image, endangered) + n.fixEndangered(view, endangered),
 	}
 }
 

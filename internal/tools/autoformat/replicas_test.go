@@ -17,7 +17,6 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/storedlog"
-	"kstorage/internal/tools/backup"
 	"kstorage/metaprops"
 )
 
@@ -173,8 +172,7 @@ func TestManualOptions(t *testing.T) {
 	level.Name = features.MetadataVersionName
 	level.FeatureLevel = int16(version)
 	must(t, image.Replay(level, 0))
-	cluster := &backup.Backup{Snapshot: storedlog.Snapshot{Image: image}}
-	cluster.Header.ClusterID = "prod$(touch marker)"
+	cluster := clusterView{image: image, clusterID: "prod$(touch marker)"}
 
 	n := &joiningNode{node: &node{}}
 	n.Config = &config.Config{Arguments: shell.Target{"-c", "F"}}

@@ -96,7 +96,7 @@ func (n *joiningNode) responderAt(ctx context.Context, address string, r report)
 func (n *joiningNode) judgeRoute(view clusterView) *problem.Problem {
 	fault := view.routeFault()
 	// A stray jar is usually older than the server, and no fault stops only the older releases.
-	release := n.serverAt(view.metadata.Image.MetadataVersion(), n.Format.Server)
+	release := n.serverAt(view.image.MetadataVersion(), n.Format.Server)
 	isKnown := release != nil && n.Format.NewerServer == nil
 	if fault == nil || !isKnown || !fault.Stops(release) {
 		return nil
@@ -131,11 +131,11 @@ func (n *joiningNode) warnOfAddresses(view clusterView) {
 	if view.routeFault() != nil { // its cure is also that of a shared address
 		return
 	}
-	isDynamic := len(view.metadata.Header.Voters) > 0 || view.skipped.Voters
+	isDynamic := len(view.voterSet) > 0 || view.skipped.Voters
 	if isDynamic || !view.advertises {
 		return
 	}
-	if address, voters := addressing.Shared(n.registeredAddresses(view.metadata.Image)); address != "" {
+	if address, voters := addressing.Shared(n.registeredAddresses(view.image)); address != "" {
 		n.warn("%s advertise the same address, %s, so a Kafka broker can lose the leader in an election; "+
 			"give each of them its own address in advertised.listeners", problem.Named("voter", voters), address)
 	}

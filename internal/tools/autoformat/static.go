@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/problem"
@@ -24,9 +23,9 @@ func (n *joiningNode) votesWithoutLog(view clusterView) bool {
 	if n.Format.StaticVoters {
 		return true
 	}
-	own := uuid.UUID(n.dirs.metadata().Properties.DirectoryID)
+	own := n.dirs.metadataID()
 	isOwn := func(v raft.Voter) bool { return v.Key.DirectoryID == own }
-	mayBeVoter := view.skipped.Voters || slices.ContainsFunc(view.metadata.Header.Voters, isOwn)
+	mayBeVoter := view.skipped.Voters || slices.ContainsFunc(view.voterSet, isOwn)
 	return n.rejoinsAfterLoss() && mayBeVoter
 }
 
@@ -90,7 +89,7 @@ func (n *joiningNode) judgeVoterList(view clusterView) *problem.Problem {
 			n.controllerAt(view.leader).Kfeatures("upgrade", "--feature", "kraft.version=1").String() +
 			"\nthen, " + fix
 	}
-	fix += n.electFirst(view.metadata.Image) // the steps of a recovery overrule this obstacle
+	fix += n.electFirst(view.image) // the steps of a recovery overrule this obstacle
 	return &problem.Problem{
 		What: "a leader with the same voters",
 		Where: fmt.Sprintf("controller.quorum.voters has %s, but the leader at %s has %s",
@@ -112,7 +111,7 @@ func (n *joiningNode) judgeOtherVoters(view clusterView) *problem.Problem {
 	if len(behind) == 0 {
 		return nil
 	}
-	command := n.manualCommand(view.metadata).String()
+	command := n.manualCommand(view).String()
 	if n.rejoinsAfterLoss() {
 		command = n.acceptCommand()
 	}
@@ -122,7 +121,7 @@ func (n *joiningNode) judgeOtherVoters(view clusterView) *problem.Problem {
 		p.What = fmt.Sprintf("voter %d to catch up", behind[0])
 		start, condition = "start this voter", fmt.Sprintf("voter %d has lost its disk too", behind[0])
 	}
-	p.Fix = start + n.electFirst(view.metadata.Image) +
+	p.Fix = start + n.electFirst(view.image) +
 		"\nonly if " + condition + " (docs/replace-a-disk.md), run on one of the empty nodes: " + command
 	return p
 }

@@ -43,9 +43,8 @@ func (n *joiningNode) judgeRollback(view clusterView) *problem.Problem {
 	if n.migration.Stage != storedlog.LogMissing {
 		return nil
 	}
-	image := view.metadata.Image
-	isKnown := image.Broker(n.Config.NodeID) != nil || image.Replicas(n.Config.NodeID) > 0
-	if isKnown && image.MetadataVersion().ExcludesZooKeeper() {
+	isKnown := view.image.Broker(n.Config.NodeID) != nil || view.image.Replicas(n.Config.NodeID) > 0
+	if isKnown && view.image.MetadataVersion().ExcludesZooKeeper() {
 		n.migration.Stage = storedlog.UnderKRaft
 	}
 	if !view.isNewBroker {
