@@ -67,16 +67,14 @@ func (p *planner) chooseClusterID() error {
 }
 
 // takeClusterID plans the given cluster id, if there is one, for the new directories and for those that lack an id.
-func (p *planner) takeClusterID(lacking []metaprops.Dir) {
+func (p *planner) takeClusterID(lacking []string) {
 	if p.options.ClusterID == nil {
 		return
 	}
 	if p.known == "" {
 		p.ClusterID = p.givenClusterID()
 	}
-	for _, d := range lacking {
-		p.Identified = append(p.Identified, d.Path)
-	}
+	p.Identified = lacking
 }
 
 // givenClusterID returns Options.ClusterID as a server reads it.
@@ -104,10 +102,7 @@ func (p *planner) checkNewClusterID() error {
 // checkIDIsStored reports a given cluster id that formatted directories lack, and do not get.
 func (p *planner) checkIDIsStored() error {
 	o := &p.options
-	var paths []string
-	for _, d := range unidentified(p.ensemble) {
-		paths = append(paths, d.Path)
-	}
+	paths := unidentified(p.ensemble)
 	if o.ClusterID == nil || len(paths) == len(p.Identified) {
 		return nil
 	}

@@ -17,13 +17,13 @@ import (
 )
 
 // unidentified returns the formatted directories without a cluster id. Those from before KRaft do not count.
-func unidentified(e metaprops.Ensemble) (dirs []metaprops.Dir) {
+func unidentified(e metaprops.Ensemble) (paths []string) {
 	for _, d := range e.In(metaprops.Formatted) {
 		if d.Properties.Version == metaprops.V2 && d.Properties.ClusterID == "" {
-			dirs = append(dirs, d)
+			paths = append(paths, d.Path)
 		}
 	}
-	return dirs
+	return paths
 }
 
 // checkLogCanTakeID returns why a controller that was formatted without a cluster id cannot be given one, or "". With

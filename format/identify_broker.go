@@ -17,7 +17,7 @@ import (
 // cluster.
 
 // identifyBroker decides which directories of a broker get the given cluster id.
-func (p *planner) identifyBroker(lacking []metaprops.Dir) {
+func (p *planner) identifyBroker(lacking []string) {
 	p.IDRefusal = p.checkBrokerCanTakeID(p.ensemble)
 	if p.IDRefusal == nil && !p.options.Release.SupportsClusterID() {
 		p.takeClusterID(lacking)
