@@ -32,22 +32,16 @@ func (p *Plan) writeZeroCheckpoint(records [][]byte) error {
 		return dirError(dir, "create", logDir, err)
 	}
 	name := p.zeroPath()
-	temp := zeroTemp(name)
 	if p.forOlderServer {
 		records = nil // they go into bootstrap.checkpoint
-	}
-	if err := p.writeSnapshot(temp, checkpointPerm, p.checkpointHeader(), records); err != nil {
-		return dirError(dir, "write", name, err)
 	}
 	// Like Kafka, replace even an empty directory of that name.
 	if info, err := p.disk.Stat(name); err == nil && info.IsDir() {
 		if err := p.disk.Remove(name); err != nil {
-			p.disk.Remove(temp)
 			return dirError(dir, "replace", name, err)
 		}
 	}
-	if err := disk.Replace(p.disk, temp, name); err != nil {
-		p.disk.Remove(temp)
+	if err := p.replaceSnapshot(zeroTemp(name), name, checkpointPerm, p.checkpointHeader(), records); err != nil {
 		return dirError(dir, "write", name, err)
 	}
 	return nil
