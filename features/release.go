@@ -1,7 +1,9 @@
 package features
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -183,18 +185,9 @@ func (r *Release) check(unstable bool, given, final map[string]int16) (errs []er
 	return errs
 }
 
-// supportedNames lists the features of the release alphabetically, those of the registry for nil.
+// supportedNames lists the features of the release alphabetically. nil stands for the newest one, which has them all.
 func (r *Release) supportedNames() string {
-	var names []string
-	for _, f := range registry {
-		if r != nil {
-			if _, ok := r.features[f.name]; !ok {
-				continue
-			}
-		}
-		names = append(names, f.name)
-	}
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(cmp.Or(r, NewestRelease()).features))
 	return strings.Join(names, ", ")
 }
 
