@@ -92,12 +92,10 @@ func (n *joiningNode) readCluster(ctx context.Context) (clusterView, *problem.Pr
 			continue
 		}
 		read := n.readAsServer(ctx, r)
-		r.leader = read.leader.Address
 		if read.err == nil {
-			return newClusterView(r, read.log, n.Config.NodeID), nil
+			return newClusterView(r, read, n.Config.NodeID), nil
 		}
-		failure = n.silentLeader(r, read.err)
-		failure.Fix = cmp.Or(read.fix, failure.Fix)
+		failure = n.silentLeader(read, read.err)
 	}
 	s := surveyOf(n.Config, n.voters, reports, rendezvous.Status{})
 	return clusterView{}, cmp.Or(failure, &problem.Problem{

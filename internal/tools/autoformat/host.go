@@ -316,15 +316,12 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 		return false, nil
 	}
 	read := m.joining.readWithRoute(ctx, r)
-	r.leader = read.leader.Address
 	view, err := m.joining.inspect(ctx, r, read)
 	if m.obstacle != nil && remote.Expired(ctx) {
 		return false, nil // an attempt that was cut short may have missed the obstacle, so it neither lifts nor replaces it
 	}
 	if err != nil {
-		obstacle := m.joining.silentLeader(r, err)
-		obstacle.Fix = cmp.Or(read.fix, obstacle.Fix)
-		m.postpone(obstacle)
+		m.postpone(m.joining.silentLeader(read, err))
 		return false, nil
 	}
 	if obstacle := m.joining.judgeJoin(view); obstacle != nil {

@@ -20,6 +20,7 @@ import (
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/testing/nodetest"
 	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
 )
 
 func viewOf(image *metadata.Image) clusterView {
@@ -227,6 +228,7 @@ func TestAdviceWithoutALeader(t *testing.T) {
 
 func TestLeaderThatAdvertisesLocalhost(t *testing.T) {
 	n := newMachine(t, "broker").node()
-	p := n.silentLeader(report{address: "n2:9093", leader: "localhost:9093", leaderID: 3}, wire.ErrRefused)
+	read := leaderRead{leader: remote.Member{ID: 3, Address: "localhost:9093", NamedBy: "n2:9093"}}
+	p := n.silentLeader(read, wire.ErrRefused)
 	matches(t, p.Where+"\n"+p.Fix, "node 3 leads, but advertises localhost:9093.*advertised.listeners")
 }

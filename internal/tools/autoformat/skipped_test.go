@@ -15,6 +15,7 @@ import (
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/logdir"
+	"kstorage/internal/tools/remote"
 )
 
 // Records that only a newer Kafka writes.
@@ -224,7 +225,8 @@ func TestEmptyNodeUnderANewerKafka(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			loader := metadata.NewTolerantLoader()
 			must(t, loader.Replay(batchesAt(0, append([]record.Entry{newerLevel}, c.log...)...), math.MaxInt64))
-			view := newClusterView(report{leader: "n2:9093"}, loader.Outline(), 1)
+			read := leaderRead{leader: remote.Member{Address: "n2:9093"}, log: loader.Outline()}
+			view := newClusterView(report{}, read, 1)
 			view.idInUse = evidence.No()
 			matches(t, fmt.Sprint(newMachine(t, c.roles).node().judgeJoin(view)), c.want)
 		})

@@ -39,7 +39,7 @@ func TestAdviceForRollback(t *testing.T) {
 		}
 		n := joiningNode{node: &node{migration: storedlog.Migration{Stage: storedlog.LogMissing}}}
 		n.Config = &config.Config{NodeID: ownID}
-		refusal := n.judgeRollback(newClusterView(report{}, metadata.Outline{Image: image}, ownID))
+		refusal := n.judgeRollback(newClusterView(report{}, leaderRead{log: metadata.Outline{Image: image}}, ownID))
 		fix := n.withRollback(cmp.Or(refusal, &problem.Problem{Fix: "mount the disk"})).Fix
 		if strings.Contains(fix, storedlog.FixRollback) != c.advises {
 			t.Errorf("%s: %s", c.name, fix)
