@@ -70,15 +70,11 @@ func since41(share, streams newest) map[string]newest {
 // *UnknownReleaseError.
 func ParseRelease(version string) (*Release, error) {
 	v, ok := parseServerVersion(version)
-	if !ok {
+	i := slices.IndexFunc(releases[:], func(r Release) bool { return r.name == v.String() })
+	if !ok || i < 0 {
 		return nil, &UnknownReleaseError{version}
 	}
-	for i := range releases {
-		if releases[i].name == v.String() {
-			return &releases[i], nil
-		}
-	}
-	return nil, &UnknownReleaseError{version}
+	return &releases[i], nil
 }
 
 // serverVersion is the first two numbers of a release of Apache Kafka. A patch release has the levels of its release.
