@@ -16,7 +16,7 @@ import (
 // After the downgrade from 4.4-KIP1262 to 4.4-IV2, each node rewrites its files so that Kafka can read them. Features
 // in the registrations track that. Kafka stores them without acting on them, because their ranges include level 0.
 //
-//  1. A node registers with downgradeSupported. The downgrade needs that of every node.
+//  1. A node registers with downgradeSupported. A leader of an earlier release refuses the downgrade without it.
 //  2. The batch of the downgrade adds the marker downgradePending+offset to every registration.
 //  3. A node that sees its marker, and has rewritten its files, registers with downgradeDone+offset.
 //
@@ -87,19 +87,8 @@ func (c *Controller) reportPending(r *kmsg.UpdateFeaturesResponse) {
 	}
 }
 
-// downgradeObstacle returns why the cluster cannot leave 4.4-KIP1262, or "". An older node stops at a lowered level.
+// downgradeObstacle returns why the cluster cannot leave 4.4-KIP1262, or "".
 func (c *Controller) downgradeObstacle() string {
-	const tooOld = "%s %d does not support this downgrade. Restart it with the newest kstorage, or unregister it."
-	for _, b := range c.image.Brokers() {
-		if !hasFlag(b.Features, downgradeSupported) {
-			return fmt.Sprintf(tooOld, "Broker", b.ID)
-		}
-	}
-	for _, other := range c.image.Controllers() {
-		if other.ID != c.cfg.NodeID && !hasFlag(other.Features, downgradeSupported) {
-			return fmt.Sprintf(tooOld, "Controller", other.ID)
-		}
-	}
 	for _, id := range c.voters { // the leader too: its marker needs a registration
 		if !c.isRegistered(id) {
 			return fmt.Sprintf("Controller %d %s, and may not support this downgrade. Try again when it runs.",

@@ -9,6 +9,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/record"
 )
 
 // newDowngradeWorld is at 4.4-KIP1262, with the voters 100 and 101. Its leader took office without a cluster id.
@@ -50,21 +51,16 @@ func (w *world) setVersion(level int16, kind int8, want string) {
 	}
 }
 
-func TestDowngradeNeedsEveryNode(t *testing.T) {
-	w, old := newDowngradeWorld(t), features.Claims(false)
-	current, _ := Announce(old, nil, false)
-	w.announce(1, old)
-	w.announce(102, old)
-	for _, next := range []struct {
-		id      int32
-		refusal string
-	}{
-		{1, "Broker 1 does not support"}, {102, "Controller 102 does not support"},
-		{100, "Controller 100 has not registered"}, {101, "Controller 101 has not registered"},
-	} {
-		w.setVersion(33, safeDowngrade, next.refusal)
-		w.announce(next.id, current)
+func TestDowngradeNeedsEveryVoter(t *testing.T) {
+	w := newDowngradeWorld(t)
+	current, _ := Announce(features.Claims(false), nil, false)
+	if !hasFlag(current, "kstorage.downgrade") {
+		t.Errorf("a leader of an earlier release would refuse the downgrade: %v", current)
 	}
+	w.setVersion(33, safeDowngrade, "Controller 100 has not registered")
+	w.announce(100, current)
+	w.setVersion(33, safeDowngrade, "Controller 101 has not registered")
+	w.announce(101, current)
 	w.setVersion(33, upgrade, "Can't downgrade")
 	at := w.end
 	w.setVersion(33, safeDowngrade, "")
@@ -74,6 +70,28 @@ func TestDowngradeNeedsEveryNode(t *testing.T) {
 	w.setVersion(1262, upgrade, "")
 	if w.c.Image().ClusterID() != "the id" {
 		t.Errorf("upgraded again with %q", w.c.Image().ClusterID())
+	}
+}
+
+// The logs of releases 0.1.0 and 0.2.0 have registrations without downgradeSupported. Their nodes count as unfinished
+// until they have run this release, and rewritten their files.
+func TestDowngradeWithStoredRegistrations(t *testing.T) {
+	w, claims := newDowngradeWorld(t), features.Claims(false)
+	current, _ := Announce(claims, nil, false)
+	w.announce(100, current)
+	w.announce(101, kafkaClaims(record.Format1Level))
+	w.announce(1, claims)
+	w.setVersion(33, safeDowngrade, "")
+	done, _ := Announce(claims, w.c.Image().Broker(1).Features, true)
+	for _, step := range []struct {
+		ranges  []features.Range
+		pending []int32
+	}{{current, []int32{1, 100, 101}}, {done, []int32{100}}} {
+		w.announce(1, step.ranges)
+		w.announce(101, step.ranges)
+		if got := PendingDowngrade(w.c.Image()); !slices.Equal(got, step.pending) {
+			t.Errorf("pending %v, want %v", got, step.pending)
+		}
 	}
 }
 
