@@ -10,7 +10,7 @@ import (
 type Admission struct {
 	Total     Quota            // of all listeners together
 	Listeners map[string]Quota // by the name of the listener
-	PerIP     map[string]int   // the connections of an IP address, or of each other one under AnyIP; 0: none
+	PerIP     map[string]int   // the connections of an IP address, or of each other one under AnyIP; 0 refuses all
 }
 
 // AnyIP is the key of max.connections.per.ip in Admission.PerIP. Without it, addresses have no limit by default.

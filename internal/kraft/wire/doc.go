@@ -77,6 +77,5 @@
 // connection pools, retries or metadata here: callers know which node they want. Peers sends the requests of the
 // consensus core, with a Client for each destination.
 //
-// Left out: request quotas and limits on the rate of new connections; delegation tokens, GSSAPI and
-// OAUTHBEARER.
+// Left out: request quotas, and in a Server also delegation tokens, GSSAPI and OAUTHBEARER.
 package wire
