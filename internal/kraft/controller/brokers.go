@@ -10,6 +10,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/nullable"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
@@ -37,14 +38,12 @@ func (c *Controller) registerBroker(
 	if d.level.SupportsDirectoryAssignment() {
 		b.LogDirs = directories(q.LogDirs)
 	}
-	size := sizeOf(b.Endpoints, b.Features) + 16*len(b.LogDirs)
-	if b.Rack != nil {
-		size += len(*b.Rack)
-	}
+	rack := nullable.EmptyIfNull(b.Rack)
+	size := sizeOf(b.Endpoints, b.Features) + 16*len(b.LogDirs) + len(rack)
 	if size > maxRegistrationBytes { // first, because the other checks would take long
 		return nil, errorcode.Response(q, kerr.PolicyViolation.Code, "")
 	}
-	if !validNodeText(b.Endpoints, b.Features) || !validNullable(b.Rack) {
+	if !validNodeText(b.Endpoints, b.Features) || !validText(rack) {
 		return nil, errorcode.Response(q, kerr.InvalidRegistration.Code, "")
 	}
 	old := c.image.Broker(q.BrokerID)
@@ -61,16 +60,15 @@ func (c *Controller) registerBroker(
 	} else {
 		b.Features = keepPending(old.Features, b.Features)
 	}
-	if old != nil && old.IncarnationID == b.IncarnationID {
+	switch {
+	case old != nil && old.IncarnationID == b.IncarnationID:
 		b.Epoch, b.Fenced, b.InControlledShutdown = old.Epoch, old.Fenced, old.InControlledShutdown
-	} else {
+	case old != nil && old.Epoch == q.PreviousBrokerEpoch:
 		// After a clean shutdown, a broker sends the epoch of its last run. With any other epoch, it may have lost unsynced
 		// records. Below version 3 of the request, the field is always -1.
-		if old != nil && q.PreviousBrokerEpoch == old.Epoch {
-			d.removeFromISRs(b.ID, false, inSync(b.ID))
-		} else {
-			d.distrust(b.ID)
-		}
+		d.removeFromISRs(b.ID, false, inSync(b.ID))
+	default:
+		d.distrust(b.ID)
 	}
 	d.add(b.Record(d.level))
 	d.reportBroker(slog.LevelInfo, "Broker registered", b, because(registrationReason(old, q)))

@@ -246,8 +246,7 @@ func (d *Draft) configure(on configResource, settings []setting) ([]record.Recor
 	if p.code != 0 {
 		return nil, p
 	}
-	p = d.checkExists(on)
-	if p.code != 0 {
+	if p := d.checkExists(on); p.code != 0 {
 		return nil, p
 	}
 	return records, apiError{}

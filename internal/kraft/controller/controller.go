@@ -222,8 +222,7 @@ func (c *Controller) Appended(d *Draft) {
 // updateSession records the start and the end of a controlled shutdown. As in Kafka, the broker's metadata offset is
 // unknown until its next heartbeat.
 func (c *Controller) updateSession(r *record.BrokerRegistrationChange, end raft.Offset) {
-	id := r.BrokerID
-	s, ok := c.sessions[id]
+	s, ok := c.sessions[r.BrokerID]
 	if !ok {
 		return
 	}
@@ -234,7 +233,7 @@ func (c *Controller) updateSession(r *record.BrokerRegistrationChange, end raft.
 	if r.Fenced != record.FencingUnchanged {
 		s.shutdownOffset = -1
 	}
-	c.sessions[id] = s
+	c.sessions[r.BrokerID] = s
 }
 
 // TouchSession renews the session of a broker that still waits for the response to q, and so is alive.

@@ -83,7 +83,7 @@ func (c *Controller) unregisterController(
 		return nil, refusef(q, kerr.ControllerIDNotRegistered,
 			"Controller ID %d is not currently registered.", q.ControllerID)
 	}
-	return c.Draft(nextOffset, []record.Record{unregistration(q.ControllerID)}), resp
+	return c.Draft(nextOffset, []record.Record{&record.UnregisterController{ControllerID: q.ControllerID}}), resp
 }
 
 func (c *Controller) isRegistered(id int32) bool {
@@ -94,11 +94,7 @@ func (c *Controller) isRegistered(id int32) bool {
 // deleteTombstones returns the records that follow a level with UnregisterControllerRecord.
 func (c *Controller) deleteTombstones() (records []record.Record) {
 	for _, r := range c.image.Tombstones() {
-		records = append(records, unregistration(r.ID))
+		records = append(records, &record.UnregisterController{ControllerID: r.ID})
 	}
 	return records
-}
-
-func unregistration(id int32) record.Record {
-	return &record.UnregisterController{ControllerID: id}
 }

@@ -1,13 +1,10 @@
 package controller
 
 import (
-	"fmt"
-
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/responsesize"
@@ -17,8 +14,7 @@ import (
 func (c *Controller) electLeaders(next raft.Offset, q *kmsg.ElectLeadersRequest) (*Draft, kmsg.Response) {
 	kind, ok := electionTypes[q.ElectionType]
 	if !ok {
-		return nil, errorcode.Response(q, kerr.InvalidRequest.Code,
-			fmt.Sprintf("Unknown election type %d", q.ElectionType))
+		return nil, refusef(q, kerr.InvalidRequest, "Unknown election type %d", q.ElectionType)
 	}
 	d := c.draft(next)
 	resp := q.ResponseKind().(*kmsg.ElectLeadersResponse)

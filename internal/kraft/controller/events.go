@@ -56,8 +56,7 @@ func (d *Draft) reportRecord(r record.Record) {
 	case *record.ClientQuota:
 		d.reportQuota(r)
 	case *record.FeatureLevel:
-		name := r.Name
-		d.reportFeature(name, d.image.FeatureLevel(name), r.FeatureLevel)
+		d.reportFeature(r.Name, d.image.FeatureLevel(r.Name), r.FeatureLevel)
 	}
 }
 

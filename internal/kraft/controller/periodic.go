@@ -1,8 +1,10 @@
 package controller
 
 import (
+	"cmp"
 	"log/slog"
 	"math"
+	"slices"
 
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
@@ -47,13 +49,7 @@ func periodicTasks(cfg Config, now raft.Millis) (list []*periodicTask) {
 
 // nextTask returns the task that comes next.
 func (c *Controller) nextTask() *periodicTask {
-	next := c.tasks[0]
-	for _, other := range c.tasks {
-		if other.next < next.next {
-			next = other
-		}
-	}
-	return next
+	return slices.MinFunc(c.tasks, func(a, b *periodicTask) int { return cmp.Compare(a.next, b.next) })
 }
 
 // Deadline returns the time of the next Tick.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/nullable"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/placement"
@@ -348,11 +349,8 @@ func (c *Controller) findHosts() *placement.Cluster {
 		}
 		// Unlike Kafka: a broker whose shutdown began under another controller counts as fenced. Kafka counts it as
 		// active, and refuses the request if a partition gets no other replica.
-		host := placement.Broker{ID: b.ID, Fenced: b.Fenced || b.InControlledShutdown}
-		if b.Rack != nil {
-			host.Rack = *b.Rack
-		}
-		list = append(list, host)
+		fenced := b.Fenced || b.InControlledShutdown
+		list = append(list, placement.Broker{ID: b.ID, Rack: nullable.EmptyIfNull(b.Rack), Fenced: fenced})
 	}
 	return placement.NewCluster(list)
 }

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 )
@@ -23,10 +24,7 @@ func (i *Image) ForNewCluster(clusterID string) *Image {
 		for _, b := range old.Removing.IDs() {
 			replicas = replicas.Without(b)
 		}
-		directories := make([]uuid.UUID, replicas.Len())
-		for at := range directories {
-			directories[at] = UnassignedDirectory
-		}
+		directories := slices.Repeat([]uuid.UUID{UnassignedDirectory}, replicas.Len())
 		first := BrokersOf(replicas.IDs()[:min(1, replicas.Len())]...) // a corrupt snapshot may have none
 		p := Partition{
 			ID: old.ID, Leader: NoLeader, LeaderEpoch: old.LeaderEpoch, Replicas: replicas, ISR: first,

@@ -93,8 +93,7 @@ func (i *Image) appendTopics(p *portions, v features.MetadataVersion, ahead int3
 }
 
 func (i *Image) appendConfigs(p *portions) {
-	for _, key := range tablesOf(i).configs.Keys() {
-		kind, resource := int8(key[0]), key[1:]
+	for kind, resource := range i.ConfigResources() {
 		for name, value := range i.Configs(kind, resource) {
 			p.record(&record.Config{ResourceType: kind, ResourceName: resource, Name: name, Value: &value})
 		}

@@ -72,11 +72,8 @@ func ControlEntry(r Record) (Entry, error) {
 
 // AppendBatch appends an uncompressed batch of entries, at least one. Their offsets follow from the header.
 func AppendBatch(dst []byte, h BatchHeader, entries ...Entry) []byte {
-	start, size := len(dst), HeaderBytes
-	for i := range entries {
-		body := entryBodySize(i, &entries[i])
-		size += varintSize(body) + body
-	}
+	start := len(dst)
+	size := new(Builder).SizeWith(entries...)
 	dst = append(slices.Grow(dst, size), zeros[:HeaderBytes]...)
 	for i := range entries {
 		dst = appendEntry(dst, i, &entries[i])

@@ -64,9 +64,7 @@ func readPayload(r io.Reader, length int, buf []byte, reserve func(sizeBytes int
 			if err := reserve(size); err != nil {
 				return buf, err
 			}
-			grown := make([]byte, have, size)
-			copy(grown, buf)
-			buf = grown
+			buf = append(make([]byte, 0, size), buf...)
 		}
 		buf = buf[:min(length, cap(buf))]
 		if _, err := io.ReadFull(r, buf[have:]); err != nil {

@@ -75,14 +75,10 @@ func (l *Limits) acquireCPU(c *connection) (done func(), err error) {
 	if h == nil {
 		return nil, net.ErrClosed
 	}
-	select {
-	case h.cpuSlot <- struct{}{}:
-	case <-c.ctx.Done():
+	if !c.takeSlot(h.cpuSlot) {
 		return nil, net.ErrClosed
 	}
-	select {
-	case l.cpuSlots <- struct{}{}:
-	case <-c.ctx.Done():
+	if !c.takeSlot(l.cpuSlots) {
 		<-h.cpuSlot
 		return nil, net.ErrClosed
 	}
