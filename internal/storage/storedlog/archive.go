@@ -47,8 +47,7 @@ func SalvageArchive(in io.Reader, name string, progress Progress, tempDirs ...st
 	}
 	defer spool.Close()
 	a := &archive{name: name, spool: spool, files: map[string]archivedFile{}}
-	received := progress.start("Receiving the log", 0)
-	if err := a.read(received.count(in)); err != nil {
+	if err := a.read(in, progress); err != nil {
 		p := &problem.Problem{What: "cannot read the tar stream on " + name, Where: err.Error(), Fix: fixArchive, Err: err}
 		if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Op == "write" {
 			p.Fix = "set TMPDIR to a directory with room for the metadata log"
@@ -83,7 +82,7 @@ type archive struct {
 // archivedFile is a range of the spool.
 type archivedFile struct{ offset, sizeBytes int64 }
 
-func (a *archive) read(in io.Reader) error {
+func (a *archive) read(in io.Reader, progress Progress) error {
 	buffered := bufio.NewReader(in)
 	if _, err := buffered.Peek(2); errors.Is(err, io.EOF) {
 		return errors.New("it is empty")
@@ -91,14 +90,14 @@ func (a *archive) read(in io.Reader) error {
 	if compressed := compressionOf(buffered, wantedDirectory); compressed != nil {
 		return compressed
 	}
-	counted := &countingReader{in: buffered}
-	entries := tar.NewReader(counted)
+	received := progress.start("Receiving the log", 0)
+	entries := tar.NewReader(received.count(buffered))
 	for {
-		before := counted.count
+		before := received.done
 		header, err := entries.Next()
 		// Package tar takes the end of the stream after any file for the end of the archive. The newest segment could
 		// then be missing. A whole archive ends with two blocks of zeros.
-		if err == io.EOF && counted.count-before >= 2*tarBlockBytes {
+		if err == io.EOF && received.done-before >= 2*tarBlockBytes {
 			break
 		}
 		if err == nil {
@@ -164,17 +163,6 @@ func (a *archive) add(header *tar.Header, content io.Reader) error {
 		}
 	}
 	return fmt.Errorf("%q is not a regular file", header.Name)
-}
-
-type countingReader struct {
-	in    io.Reader
-	count int64
-}
-
-func (r *countingReader) Read(p []byte) (int, error) {
-	n, err := r.in.Read(p)
-	r.count += int64(n)
-	return n, err
 }
 
 func (a *archive) Open(name string) (disk.Reader, error) {
