@@ -278,7 +278,8 @@ var errNewerKafka = errors.New("only a newer Kafka writes that")
 // checkRelease fails if a log that cannot be opened is intact, but too new. An unknown control record or version of
 // quorum-state would pass for corruption, whose fixes give up records.
 func checkRelease(fsys disk.FS, dir string) error {
-	o, err := loadOutline(readOnlyFS{FS: fsys}, dir)
+	var o Outline
+	_, err := openAndLoad(readOnlyFS{FS: fsys}, dir, o.load)
 	if err != nil || o.Skipped.What == "" {
 		return nil
 	}

@@ -53,12 +53,6 @@ func ReadOutline(fsys disk.FS, path string) (o Outline, err error) {
 	return o, nil
 }
 
-// loadOutline reads the log in dir once, and does not diagnose a corruption.
-func loadOutline(view readOnlyFS, dir string) (o Outline, err error) {
-	_, err = openAndLoad(view, dir, o.load)
-	return o, err
-}
-
 func (o *Outline) load(log openedLog) error {
 	loader := metadata.NewTolerantLoader()
 	if err := log.feed(loader); err != nil {
@@ -172,6 +166,7 @@ func reaches(log raft.Recovered, id snapshot.ID) bool {
 	return int64(log.LogEnd) >= id.EndOffset && int32(epoch) == id.Epoch
 }
 
+// openAndLoad reads the log in dir once, and does not diagnose a corruption.
 func openAndLoad(view readOnlyFS, dir string, load loadFunc) (raft.Recovered, error) {
 	log, recovered, err := raftlog.Open(view, dir, raftlog.Config{Tolerant: true})
 	if err != nil {

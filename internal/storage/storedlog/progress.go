@@ -71,8 +71,7 @@ type meteredFS struct {
 // meterOpening returns a file system that shows how far raftlog.Open has checked the log in dir.
 func meterOpening(fsys disk.FS, dir string, progress Progress) meteredFS {
 	files, _ := List(fsys, dir) // raftlog.Open reports a failure
-	newest := files.Snapshots[max(len(files.Snapshots)-1, 0):]
-	total := sizeOf(fsys, slices.Concat(files.Zero, newest, files.Segments)...)
+	total := sizeOf(fsys, slices.Concat(files.Zero, files.newestSnapshot(), files.Segments)...)
 	return meteredFS{fsys, progress.start("Checking the files", total)}
 }
 
