@@ -86,7 +86,7 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 	}
 	r.Redirects = h.redirects(fetcher, response)
 	h.warnOfSnapshot(v, request, response)
-	locateLeader(v.Image, r.Listener, request, response)
+	locateLeader(v.Image, r.Listener, fetcher, response)
 	encoded := raftrpc.EncodeResponse(r.Body, response, payload.Bytes, h.wallAt)
 	logVoterChange(h.log, r, encoded)
 	return encoded

@@ -9,16 +9,15 @@ import (
 // response names a leader that it cannot locate. The voters of a static quorum know each other on the first controller
 // listener only, so the address on another listener comes from the leader's registration. Without one, the response
 // names no leader, and the replica asks its other bootstrap servers.
-func locateLeader(image *metadata.Image, listener string, request raft.Request, response raft.Response) {
+func locateLeader(image *metadata.Image, listener string, fetcher raft.NodeID, response raft.Response) {
 	var view *raft.LeaderView
-	var replica raft.NodeID
 	switch r := response.(type) {
 	case *raft.FetchResponse:
-		view, replica = &r.LeaderView, request.(*raft.FetchRequest).Replica.NodeID
+		view = &r.LeaderView
 	case *raft.FetchSnapshotResponse:
-		view, replica = &r.LeaderView, request.(*raft.FetchSnapshotRequest).Replica.NodeID
+		view = &r.LeaderView
 	}
-	if view == nil || view.LeaderID == raft.None || view.Endpoint.Host != "" || replica == view.LeaderID {
+	if view == nil || view.LeaderID == raft.None || view.Endpoint.Host != "" || fetcher == view.LeaderID {
 		return
 	}
 	if c := image.Controller(int32(view.LeaderID)); c != nil {
