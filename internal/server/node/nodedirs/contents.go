@@ -123,9 +123,7 @@ func (st *Storage) readContents(d *logDir) error {
 			c.hasLostFound = true
 		case logdir.IsPartition(st.fs, d.Path, entry):
 			c.topics = path
-		case isDir:
-			c.data = path
-		case d.State == metaprops.Empty && dataFile.MatchString(name):
+		case isDir, d.State == metaprops.Empty && dataFile.MatchString(name):
 			c.data = path
 		}
 	}
