@@ -70,25 +70,19 @@ func (s *session) previewFormat(
 	if !o.mayFormat() {
 		return "", node.CheckFirstStart(conf)
 	}
-	options, err := s.planOptions(in, &o.bootstrapOptions, s.ownKafka(o))
+	options, err := s.autoOptions(o, in, conf)
 	if err != nil {
 		return "", err
 	}
 	if o.standalone.On {
-		plan, err := autoformat.PlanStandalone(conf, options, s.Root)
+		plan, err := autoformat.PlanStandalone(conf, options.Format, s.Root)
 		if plan == nil {
 			return "", s.explain(err)
 		}
 		return newCluster, nil
 	}
-	r, err := autoformat.Run(ctx, autoformat.Options{
-		Config:    conf,
-		Format:    options,
-		Kstorage:  true,
-		DryRun:    true,
-		Installed: s.ownKafka(o),
-		Root:      s.Root,
-	})
+	options.DryRun = true
+	r, err := autoformat.Run(ctx, options)
 	s.WarnAll(r.Warnings)
 	switch {
 	case err != nil || r.Outcome == autoformat.Nothing:

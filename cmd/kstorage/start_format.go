@@ -17,19 +17,21 @@ import (
 	"kstorage/internal/tools/installed"
 )
 
-// ownKafka returns the Kafka distribution that contains this program, or nil. The node runs no Kafka server, so other
-// installations do not matter.
-func (s *session) ownKafka(o *startOptions) *installed.Kafka {
-	return s.findKafka(installed.Beside, o.ConfigFile)
+// autoOptions returns the options with which start formats the node. The node runs no Kafka server, so of the installed
+// distributions only the one that contains this program matters.
+func (s *session) autoOptions(o *startOptions, in config.Input, conf *config.Config) (autoformat.Options, error) {
+	own := s.findKafka(installed.Beside, o.ConfigFile)
+	options, err := s.planOptions(in, &o.bootstrapOptions, own)
+	return autoformat.Options{Config: conf, Format: options, Kstorage: true, Installed: own, Root: s.Root}, err
 }
 
 // formatStandalone formats the node as a new cluster if its directories are empty.
 func (s *session) formatStandalone(o *startOptions, in config.Input, conf *config.Config, log *slog.Logger) error {
-	options, err := s.planOptions(in, &o.bootstrapOptions, s.ownKafka(o))
+	options, err := s.autoOptions(o, in, conf)
 	if err != nil {
 		return err
 	}
-	plan, err := autoformat.PlanStandalone(conf, options, s.Root)
+	plan, err := autoformat.PlanStandalone(conf, options.Format, s.Root)
 	if plan == nil {
 		return s.explain(err)
 	}
@@ -67,7 +69,7 @@ func logFormatted(log *slog.Logger, r autoformat.Result) {
 func (s *session) startAuto(
 	ctx context.Context, o *startOptions, in config.Input, conf *config.Config, log *slog.Logger,
 ) error {
-	options, err := s.planOptions(in, &o.bootstrapOptions, s.ownKafka(o))
+	options, err := s.autoOptions(o, in, conf)
 	if err != nil {
 		return err
 	}
@@ -87,19 +89,13 @@ func (s *session) startAuto(
 		defer serving.Wait()                      // only then is the address free
 		defer server.Close()
 	}
-	r, err := autoformat.Run(ctx, autoformat.Options{
-		Config:    conf,
-		Format:    options,
-		Scram:     o.scram.Values,
-		Kstorage:  true,
-		Log:       log,
-		Installed: s.ownKafka(o),
-		Root:      s.Root,
-		Waits: func(p *problem.Problem) {
-			waits.Store(p.Error())
-			log.Info("Waiting to format the node", "for", p.What, "found", p.Where, "fix", p.Fix)
-		},
-	})
+	options.Scram = o.scram.Values
+	options.Log = log
+	options.Waits = func(p *problem.Problem) {
+		waits.Store(p.Error())
+		log.Info("Waiting to format the node", "for", p.What, "found", p.Where, "fix", p.Fix)
+	}
+	r, err := autoformat.Run(ctx, options)
 	if err != nil {
 		logWarnings(log, r.Warnings)
 	}
