@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -31,10 +32,7 @@ func summarizeBackup(path string, b storedlog.Snapshot) backupSummary {
 }
 
 func (s *session) backupText(b backupSummary) string {
-	clusterID := "unknown"
-	if b.ClusterID != nil {
-		clusterID = *b.ClusterID
-	}
+	clusterID := cmp.Or(nullable.EmptyIfNull(b.ClusterID), "unknown")
 	asOf := time.UnixMilli(b.LastMillis).UTC().Format(time.RFC3339)
 	line := fmt.Sprintf("%s: cluster %s as of %s, metadata.version=%s, topics=%d, partitions=%d",
 		b.File, clusterID, asOf, b.MetadataVersion, b.Topics, b.Partitions)

@@ -24,14 +24,17 @@ func offlineOrders(id int32, others ...election.Replica) election.Partition {
 }
 
 func TestTextOfElectionPlan(t *testing.T) {
-	r := election.Result{Outage: &election.Outage{Down: []int32{2, 4}}, Plan: election.NewPlan([]election.Partition{
+	outage := &election.Outage{ClusterID: "C", Down: []int32{2, 4}}
+	r := election.Result{Outage: outage, Plan: election.NewPlan([]election.Partition{
 		offlineOrders(0, election.Replica{Broker: 2}),
 		offlineOrders(1, election.Replica{Broker: 3, Failed: true}),
 	}, election.Lost{})}
 	steps := r.Plan.Steps(election.Invocation{Connection: []string{"--config", "F"}, Outage: r.Outage})
 	s := &session{cli.NewSession(cli.Machine(), program)}
-	got := s.planText(r.Plan, steps) + s.aftermathText(r.Outage, client.Shortfall{Below: []string{"events-0"}})
-	want := `PARTITION  NEXT LEADER  END OF EACH BROKER'S LOG
+	got := s.electText(r, steps) + s.aftermathText(r.Outage, client.Shortfall{Below: []string{"events-0"}})
+	want := `Cluster C has 2 offline partitions.
+
+PARTITION  NEXT LEADER  END OF EACH BROKER'S LOG
 orders-0   -            1: 100, 2: down
 orders-1   -            1: 100, 3: failed
 No next leader for orders-1: a disk has failed on broker 3.

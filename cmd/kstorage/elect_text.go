@@ -22,7 +22,7 @@ func (s *session) electText(r election.Result, steps []election.Step) string {
 	case len(r.Plan) > 0:
 		fmt.Fprintf(&b, "Cluster %s has %s.\n\n",
 			s.Field(r.Outage.ClusterID), problem.Counted(len(r.Plan), "offline partition"))
-		b.WriteString(s.planText(r.Plan, steps))
+		b.WriteString(s.planTable(r.Plan) + "\n" + s.electionStepsText(steps))
 	case r.Done():
 		b.WriteString("Each partition has a leader.\n")
 	default:
@@ -64,10 +64,6 @@ func (s *session) aftermathText(outage *election.Outage, short client.Shortfall)
 
 // shownPartitions is how many partitions a sentence names.
 const shownPartitions = 20
-
-func (s *session) planText(plan election.Plan, steps []election.Step) string {
-	return s.planTable(plan) + "\n" + s.electionStepsText(steps)
-}
 
 // electionStepsText sets the alternatives apart. The number of each other step is its place in the JSON document.
 func (s *session) electionStepsText(steps []election.Step) string {

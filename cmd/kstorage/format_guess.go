@@ -35,10 +35,8 @@ func guessServer(o *formatOptions, conf *config.Config, options format.Options, 
 		return serverGuess{}
 	}
 	dirs := logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS)
-	formatted := dirs.In(metaprops.Formatted)
-	hasMetadata := slices.ContainsFunc(formatted, func(d metaprops.Dir) bool { return d.Path == dirs.MetadataDir })
 	// Any release starts on a new data disk, so the jar's level is kept out of it: the cluster may have left that behind.
-	filesDependOnServer := len(formatted) == 0 || (conf.IsController && !hasMetadata)
+	filesDependOnServer := len(dirs.In(metaprops.Formatted)) == 0 || (conf.IsController && !isFormatted(dirs))
 	// Only older releases accept these options beside static voters, and a script repeats them before each start.
 	optionsDependOnServer := options.StaticVoters &&
 		(options.Standalone || options.InitialControllers != nil || options.NoInitialControllers)

@@ -14,6 +14,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/nullable"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
@@ -165,11 +166,7 @@ func infoText(report metaprops.Report, ensemble metaprops.Ensemble, bootstrap st
 		if len(lines) == 0 {
 			return
 		}
-		title := one
-		if len(lines) > 1 {
-			title = many
-		}
-		fmt.Fprintln(&b, title)
+		fmt.Fprintln(&b, problem.ForCount(lines, one, many))
 		for _, line := range lines {
 			fmt.Fprintf(&b, "  %s\n", line)
 		}

@@ -16,7 +16,7 @@ import (
 // ignoredInputs returns a warning for each variable, option and value that has no effect on this start. It must be
 // called before the start formats the node.
 func (s *session) ignoredInputs(o *startOptions, conf *config.Config) []string {
-	formatted := isFormatted(conf)
+	formatted := isFormatted(logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS))
 	warnings := s.ignoredClusterID(o, conf)
 	if !formatted { // otherwise the variables may have served an earlier format
 		warnings = append(warnings, s.ignoredVariables(o)...)
@@ -37,8 +37,8 @@ func (s *session) ignoredInputs(o *startOptions, conf *config.Config) []string {
 	return warnings
 }
 
-func isFormatted(conf *config.Config) bool {
-	dirs := logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS)
+// isFormatted reports whether the metadata directory is formatted.
+func isFormatted(dirs metaprops.Ensemble) bool {
 	return slices.ContainsFunc(dirs.In(metaprops.Formatted), func(d metaprops.Dir) bool {
 		return d.Path == dirs.MetadataDir
 	})
