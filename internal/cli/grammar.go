@@ -55,16 +55,11 @@ func (g *Grammar) rivals(long string) []string { return othersInGroups(g.Exclusi
 func othersInGroups(groups [][]string, long string) []string {
 	var out []string
 	for _, group := range groups {
-		if !slices.Contains(group, long) {
-			continue
-		}
-		for _, other := range group {
-			if other != long {
-				out = append(out, other)
-			}
+		if slices.Contains(group, long) {
+			out = append(out, group...)
 		}
 	}
-	return out
+	return slices.DeleteFunc(out, func(other string) bool { return other == long })
 }
 
 // option is what the parser knows of an option.

@@ -75,8 +75,6 @@ func (a *Args) fixRelease(e *features.UnknownVersionError, server *features.Rele
 
 func mayBeNewer(err error) bool {
 	switch e := err.(type) {
-	case *features.UnknownVersionError:
-		return e.Newer()
 	case *features.UnsupportedFeatureError:
 		_, isKnown := features.Lookup(e.Name)
 		return !isKnown
