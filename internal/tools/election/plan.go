@@ -60,8 +60,8 @@ func (p Plan) Survivors() []int32 {
 	})
 }
 
-// LostBrokers returns the brokers with a replica that is declared lost, in order.
-func (p Plan) LostBrokers() []int32 {
+// lostBrokers returns the brokers with a replica that is declared lost, in order.
+func (p Plan) lostBrokers() []int32 {
 	return p.collect(func(d Decision) []int32 { return d.BrokersIn(DeclaredLost) })
 }
 

@@ -66,7 +66,7 @@ func (p Plan) electionSteps(in Invocation) []Step {
 		return p.stopEarlierSteps(in)
 	}
 	text := fmt.Sprintf("Elect %s for %s.", problem.Named("broker", ready.Leaders()), ready.counted())
-	if lost := ready.LostBrokers(); len(lost) > 0 {
+	if lost := ready.lostBrokers(); len(lost) > 0 {
 		text += fmt.Sprintf(" This gives up the records that are only on %s. Do not start an empty broker first, "+
 			"because it could become the leader.", problem.Named("broker", lost))
 		text += onlyThisOutage
@@ -113,7 +113,7 @@ func (p Plan) emptySteps() []Step {
 	}
 	return []Step{{Text: fmt.Sprintf("No replica of %s is left. After the elections, start %s on new disks. "+
 		"If format --auto then holds a broker, accept the loss with the command that it prints.",
-		p.counted(), problem.Named("broker", p.LostBrokers()))}}
+		p.counted(), problem.Named("broker", p.lostBrokers()))}}
 }
 
 func (p Plan) counted() string { return problem.Counted(len(p), "partition") }
