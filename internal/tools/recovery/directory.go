@@ -68,15 +68,12 @@ func accessError(what string, err error) error {
 
 // Write carries out a plan.
 func (d *Directory) Write(fsys disk.FS, p *Plan) error {
-	if err := p.write(fsys); err != nil {
-		return writeError(err, "the node's files are unchanged: fix the cause and run the command again")
-	}
-	return nil
+	return writeError(p.write(fsys), "the node's files are unchanged: fix the cause and run the command again")
 }
 
-// writeError explains why a plan could not be carried out, unless err does that already.
+// writeError explains why a plan could not be carried out, unless err is nil, or does that already.
 func writeError(err error, fix string) error {
-	if _, explained := errors.AsType[*problem.Problem](err); explained {
+	if _, explained := errors.AsType[*problem.Problem](err); err == nil || explained {
 		return err
 	}
 	return &problem.Problem{What: "cannot write the recovery", Where: problem.Line(err), Fix: fix, Err: err}

@@ -46,10 +46,7 @@ func readEmptyNode(fsys disk.FS, conf *config.Config, random io.Reader) (*emptyN
 	if _, err := n.leftovers(fsys); err != nil {
 		return nil, err
 	}
-	for _, d := range n.dirs.Dirs {
-		if d.State != metaprops.Empty {
-			continue
-		}
+	for _, d := range n.dirs.In(metaprops.Empty) {
 		id, err := kafkaid.New(random)
 		if err != nil {
 			return nil, err
@@ -128,10 +125,7 @@ func (n *emptyNode) ownerWarnings() (texts []string) {
 
 // Write formats the node and carries out a plan.
 func (n *emptyNode) Write(fsys disk.FS, p *Plan) error {
-	if err := n.write(fsys, p); err != nil {
-		return writeError(err, "fix the cause and run the command again")
-	}
-	return nil
+	return writeError(n.write(fsys, p), "fix the cause and run the command again")
 }
 
 // write writes the snapshot first, and meta.properties last. No server starts without that file, so a crash never
