@@ -6,6 +6,7 @@
 //	java.lang.Integer.parseInt     ParseInt, 32 bits
 //	java.lang.Long.parseLong       ParseInt, 64 bits
 //	java.lang.Character.digit      the digits that ParseInt accepts
+//	java.lang.Double.toString      Double
 //	java.util.Base64.Decoder       DecodeBase64
 //
 // Trim removes characters up to U+0020, including control characters, but not the no-break space. An integer is
@@ -15,7 +16,7 @@
 //
 // # Left out
 //
-// Other bases, floating-point numbers, and Java's other definitions of white space.
+// Other bases, the parsing of floating-point numbers, and Java's other definitions of white space.
 package javatext
 
 import (
