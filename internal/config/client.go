@@ -11,11 +11,11 @@ type ClientFile struct{ config *Config }
 
 // ResolveClient applies the config providers of a client's file. Errors are *problem.Problem, joined.
 func ResolveClient(path string, lines []javaprops.Property, env func(string) (string, bool)) (ClientFile, error) {
-	l := &loader{Config: &Config{File: path, index: map[string]int{}}, failed: map[string]bool{}}
+	l := &loader{Config: &Config{File: path, index: map[string]int{}, variable: env}, failed: map[string]bool{}}
 	for _, line := range lines {
 		l.add(property{Property: line, resolved: line.Value})
 	}
-	l.resolve(env)
+	l.resolve()
 	return ClientFile{l.Config}, errors.Join(inOrder(l.problems)...)
 }
 

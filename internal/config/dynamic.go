@@ -279,16 +279,13 @@ func (n Node) servers(names []string, first, last Source) []Entry {
 		if known {
 			e.Type = int8(s.kind)
 		}
-		found := false
-		for source := first; source <= last && !found; source++ {
-			var text string
-			text, found = n.lookup(name, source)
-			if found {
+		for source := first; source <= last; source++ {
+			if text, found := n.lookup(name, source); found {
 				e.Source = source
 				if !e.Secret {
-					text = s.canonical(text)
-					e.Value = &text
+					e.Value = new(s.canonical(text))
 				}
+				break
 			}
 		}
 		showsDefault := known && last == FromDefault && !isInternal(name)

@@ -24,7 +24,7 @@ func (c *Config) WithDynamicStores(dynamic map[string]string) *Config {
 			l.add(property{Property: p, resolved: value, from: "the dynamic setting " + key})
 		}
 	}
-	l.resolve(c.variable) // a reference that fails stays in its value, so the store is unusable
+	l.resolve() // a reference that fails stays in its value, so the store is unusable
 
 	result := *c
 	result.properties, result.index = slices.Clone(c.properties), maps.Clone(c.index)

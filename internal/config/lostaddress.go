@@ -13,12 +13,7 @@ import (
 // CheckControllerLists returns a *problem.Problem if QuorumVoters or BootstrapServers lacks an address that the text of
 // its setting has. Some release of Kafka reads the list in that way, so Parse only warns. But an empty node could take
 // itself for the only controller.
-func (c *Config) CheckControllerLists() error {
-	if c.lostAddress == nil {
-		return nil
-	}
-	return c.lostAddress
-}
+func (c *Config) CheckControllerLists() error { return c.lostAddress }
 
 // findLostAddresses checks the lists of a configuration without problems.
 func (l *loader) findLostAddresses() {

@@ -34,7 +34,7 @@ var errNotSupported = errors.New("is not supported")
 
 // resolve replaces references to config providers in all values of the file (KIP-297, KIP-421). Like Kafka, it ignores
 // a provider without a class, and leaves references to it as they are.
-func (l *loader) resolve(env func(string) (string, bool)) {
+func (l *loader) resolve() {
 	list, ok := l.given("config.providers")
 	if !ok {
 		return
@@ -47,7 +47,7 @@ func (l *loader) resolve(env func(string) (string, bool)) {
 		if _, known := providers[name]; known || !ok {
 			continue
 		}
-		if p := l.newProvider(class, "config.providers."+name+".param.", env); p != nil {
+		if p := l.newProvider(class, "config.providers."+name+".param."); p != nil {
 			providers[name] = p
 		} else if l.lenient { // the problem was only a warning, so a reference must not pass for a value
 			providers[name] = failing(fmt.Errorf("config provider %q has an invalid parameter", name))
@@ -59,7 +59,7 @@ func (l *loader) resolve(env func(string) (string, bool)) {
 }
 
 // newProvider returns nil if it has reported a problem.
-func (l *loader) newProvider(class property, params string, env func(string) (string, bool)) provider {
+func (l *loader) newProvider(class property, params string) provider {
 	switch class.Value {
 	case envProviderClass:
 		var allow *regexp.Regexp
@@ -78,7 +78,7 @@ func (l *loader) newProvider(class property, params string, env func(string) (st
 				return "", "", false, errors.New("environment variables have no path")
 			}
 			if allow == nil || allow.MatchString(key) {
-				text, ok = env(key)
+				text, ok = l.variable(key)
 			}
 			return text, "environment variable " + key, ok, nil
 		}
@@ -117,7 +117,6 @@ func (l *loader) allowedPaths(key string) (paths []string, ok bool) {
 	if !given || list.Value == "" {
 		return nil, true
 	}
-	paths = []string{}
 	for path := range strings.SplitSeq(strings.TrimRight(list.Value, ","), ",") {
 		if !filepath.IsAbs(path) {
 			l.fail(key, fmt.Sprintf("path %q is not absolute", path), "write absolute paths, without blanks around the commas")

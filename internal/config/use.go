@@ -100,7 +100,7 @@ func (c *Config) usedListeners() (names []string) {
 		names = append(names, l.Name)
 	}
 	if len(c.ControllerListenerNames) > 0 {
-		names = append(names, strings.ToUpper(c.ControllerListenerNames[0]))
+		names = append(names, c.ControllerListener())
 	}
 	return names
 }

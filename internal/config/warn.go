@@ -102,14 +102,11 @@ func (c *Config) newWarning(key, text string) finding[string] {
 }
 
 func (l *loader) warnOfPath(key, dir string) {
-	for _, literal := range []struct{ begin, what string }{
-		{"~/", "~ is not replaced by a home directory"},
-		{`"`, "the quotes are part of the name"},
-		{"'", "the quotes are part of the name"},
-	} {
-		if strings.HasPrefix(dir, literal.begin) {
-			l.warning(key, fmt.Sprintf("the directory is %s: %s", absolute(dir), literal.what))
-		}
+	if strings.HasPrefix(dir, "~/") {
+		l.warning(key, fmt.Sprintf("the directory is %s: ~ is not replaced by a home directory", absolute(dir)))
+	}
+	if strings.HasPrefix(dir, `"`) || strings.HasPrefix(dir, "'") {
+		l.warning(key, fmt.Sprintf("the directory is %s: the quotes are part of the name", absolute(dir)))
 	}
 	if strings.Contains(dir, " #") || strings.Contains(dir, "\t#") {
 		l.warning(key, fmt.Sprintf("the directory is %q: # begins a comment only at the start of a line", dir))
@@ -134,7 +131,7 @@ func (l *loader) warnOfNesting() {
 	metadata := absolute(l.MetadataLogDir)
 	i := slices.IndexFunc(l.LogDirs, func(dir string) bool {
 		rel, err := filepath.Rel(absolute(dir), metadata)
-		return err == nil && rel != "." && rel != ".." && !strings.HasPrefix(rel, "../")
+		return err == nil && rel != "." && filepath.IsLocal(rel)
 	})
 	if i >= 0 {
 		l.warning("metadata.log.dir", fmt.Sprintf("%s is inside the log directory %s: a Kafka broker does not start with it",

@@ -20,6 +20,7 @@
 package javaprops
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -99,7 +100,6 @@ type lineReader struct {
 // next returns the next logical line and the number of the natural line on which it begins.
 func (r *lineReader) next() (text string, number int, ok bool) {
 	var joined []byte // the parts of this logical line before the natural line at at
-	started := false
 	for r.at < len(r.in) {
 		natural := strings.TrimLeft(r.natural(), " \t\f")
 		first := len(joined) == 0
@@ -109,10 +109,7 @@ func (r *lineReader) next() (text string, number int, ok bool) {
 			r.endLine()
 			continue
 		}
-		if first && !started {
-			number = r.line
-		}
-		started = true
+		number = cmp.Or(number, r.line)
 		continues := backslashesAtEnd(natural)%2 == 1
 		if continues {
 			natural = natural[:len(natural)-1]
