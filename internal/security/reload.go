@@ -122,9 +122,6 @@ func (c certificates) withKeys(keys []tls.Certificate) certificates {
 // forServer returns the first certificate that a server asks for, else the first one: Kafka's brokers do not send a
 // complete list of CAs.
 func (c certificates) forServer(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-	if len(c.keys) == 1 {
-		return c.certificate, nil
-	}
 	i := slices.IndexFunc(c.keys, func(own tls.Certificate) bool { return request.SupportsCertificate(&own) == nil })
 	return &c.keys[max(i, 0)], nil
 }

@@ -80,7 +80,7 @@ func (s *Server) readTLS(get Lookup, hasSASL bool) error {
 	if s.clientAuth != tls.NoClientCert && s.tls.newest.roots == nil {
 		errs[5] = s.withoutTrustStore(get)
 	}
-	s.tls.uses = s.tls.serverUses()
+	s.tls.uses = serverUses(s.tls.ciphers...)
 	if !isSet(get, ListenerKey) { // Kafka does not connect to the metrics port
 		s.tls.peers = []certpath.Peer{certpath.Kstorage}
 	}
@@ -102,15 +102,12 @@ func (s *Server) withoutTrustStore(get Lookup) error {
 
 func clientAuth(get Lookup) (tls.ClientAuthType, error) {
 	value, where, ok := get("ssl.client.auth")
-	if !ok {
+	switch { // an empty value, perhaps from an unset variable, must not open the listener
+	case !ok, value == "none":
 		return tls.NoClientCert, nil
-	}
-	switch value { // an empty one, perhaps from an unset variable, must not open the listener
-	case "none":
-		return tls.NoClientCert, nil
-	case "requested":
+	case value == "requested":
 		return tls.RequestClientCert, nil
-	case "required":
+	case value == "required":
 		return tls.RequireAnyClientCert, nil
 	}
 	return tls.NoClientCert, &problem.Problem{
@@ -121,8 +118,7 @@ func clientAuth(get Lookup) (tls.ClientAuthType, error) {
 }
 
 func (s *Server) readMechanisms(get Lookup, users Users) error {
-	const key = enabledKey
-	list, where := defaultMechanism(key, get)
+	list, where := defaultMechanism(enabledKey, get)
 	s.users = users
 	s.lifetimes = map[string]time.Duration{}
 	var errs, unsupported []error
@@ -134,9 +130,9 @@ func (s *Server) readMechanisms(get Lookup, users Users) error {
 		}
 		if !isServed(name) {
 			unsupported = append(unsupported, &problem.Problem{
-				What:  fmt.Sprintf("%s has %q, which is not supported", key, name),
+				What:  fmt.Sprintf("%s has %q, which is not supported", enabledKey, name),
 				Where: where,
-				Fix:   "set " + key + " to one or several of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN",
+				Fix:   "set " + enabledKey + " to one or several of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN",
 			})
 			needed = needed || !lacksModule(get, name)
 			continue
@@ -158,13 +154,13 @@ func (s *Server) readMechanisms(get Lookup, users Users) error {
 
 // lacksModule reports whether a mechanism gets only the modules for PLAIN and SCRAM. Kafka then lists it, to no effect.
 func lacksModule(get Lookup, mechanism string) bool {
-	modules, _, err := newJAASLine("sasl.enabled.mechanisms", mechanism).read(get)
+	modules, _, err := newJAASLine(enabledKey, mechanism).read(get)
 	return err == nil && !slices.ContainsFunc(modules, func(m loginModule) bool { return !m.hasPasswords() })
 }
 
 // readMechanism reads the settings of a mechanism. As in Kafka, each needs a LoginModule, though SCRAM's is empty.
 func (s *Server) readMechanism(name string, get Lookup) error {
-	modules, _, err := newJAASLine("sasl.enabled.mechanisms", name).read(get)
+	modules, _, err := newJAASLine(enabledKey, name).read(get)
 	if name == "PLAIN" {
 		s.passwords = readPasswords(modules)
 	}

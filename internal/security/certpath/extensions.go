@@ -28,24 +28,19 @@ var mayBeCritical = []asn1.ObjectIdentifier{
 	oidPolicyConstraints, oidExtendedKeyUsage, oidInhibitAnyPolicy,
 }
 
-func extension(c *x509.Certificate, id asn1.ObjectIdentifier) (e pkix.Extension, ok bool) {
-	i := slices.IndexFunc(c.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(id) })
-	if i < 0 {
-		return e, false
-	}
-	return c.Extensions[i], true
-}
-
 func hasExtension(c *x509.Certificate, id asn1.ObjectIdentifier) bool {
-	_, ok := extension(c, id)
-	return ok
+	return slices.ContainsFunc(c.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(id) })
 }
 
 // decodeExtension reports whether a certificate has an extension that fits value.
 func decodeExtension(c *x509.Certificate, id asn1.ObjectIdentifier, value any) bool {
-	e, _ := extension(c, id)
-	_, err := asn1.Unmarshal(e.Value, value)
-	return err == nil
+	for _, e := range c.Extensions {
+		if e.Id.Equal(id) {
+			_, err := asn1.Unmarshal(e.Value, value)
+			return err == nil
+		}
+	}
+	return false
 }
 
 // checkExtensions refuses a critical extension that nothing here enforces (RFC 5280, 4.2).
