@@ -68,10 +68,13 @@ func (l *loader) checkCordoned(dirsKey string) {
 		}
 		return
 	}
-	for _, dir := range cordoned {
+	fix := "write it as in " + dirsKey
+	if len(l.LogDirs) <= maxNames {
+		fix += fmt.Sprintf(": %q", l.LogDirs)
+	}
+	for dir := range l.entriesToCheck(key) {
 		if !slices.Contains(l.LogDirs, dir) {
-			l.fail(key, fmt.Sprintf("%q is not a log directory", dir),
-				fmt.Sprintf("write it as in %s: %q", dirsKey, l.LogDirs))
+			l.fail(key, fmt.Sprintf("%q is not a log directory", dir), fix)
 		}
 	}
 }

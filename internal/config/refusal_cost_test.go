@@ -99,3 +99,13 @@ func TestEarlyProblemDoesNotHideLaterNames(t *testing.T) {
 		t.Errorf("the fixes are %q", fixes)
 	}
 }
+
+// Each of these problems would otherwise repeat all log directories.
+func TestFixOfCordonedDirectoryOmitsALongList(t *testing.T) {
+	for dirs, want := range map[int]string{2: `write it as in log.dirs: ["/d1" "/d2"]`, 1000: "write it as in log.dirs"} {
+		f := shipped.Broker.With("log.dirs="+numbered(dirs, "/d%d", ","), "cordoned.log.dirs=/other")
+		if fixes := fixesOf(t, f); !slices.Equal(fixes, []string{want}) {
+			t.Errorf("%d directories: the fixes are %.100q, want %q", dirs, fixes, want)
+		}
+	}
+}
