@@ -133,8 +133,11 @@ func TestQuorumThatStaysStatic(t *testing.T) {
 		levels := []features.Level{{Name: "group.version", Level: 1}, {Name: features.KRaftVersionName, Level: 1}}
 		outcome := Raise{Levels: levels, Warn: func(string) {}}.Run(t.Context(), k.Cluster, &health.View{})
 		refused, err := outcome.Refused, outcome.Err
-		if err != nil || refused[0] != nil || HeldBack(refused[1]) == "" || !strings.Contains(refused[1].Error(), "Kafka 4.1") {
-			t.Error(refused, err)
+		if err != nil || refused[0] != nil {
+			t.Fatal(refused, err)
+		}
+		if HeldBack(refused[1]) == "" || !strings.Contains(refused[1].Error(), "Kafka 4.1") {
+			t.Error(refused[1])
 		}
 	})
 }
