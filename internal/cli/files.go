@@ -34,7 +34,8 @@ func (p *parser) expand(args, open []string) ([]string, *problem.Problem) {
 		if len(b) == 0 {
 			continue
 		}
-		text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(b))
+		// Files that were joined have a byte order mark on a later line.
+		text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\uFEFF", "").Replace(string(b))
 		lines := strings.SplitN(strings.TrimSuffix(text, "\n"), "\n", maxFileLines+1)
 		p.lines += len(lines)
 		if p.lines > maxFileLines {

@@ -1,11 +1,11 @@
 package javaprops
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"unicode"
 
+	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/textfile"
 )
 
@@ -36,35 +36,45 @@ func ParseFile(raw []byte) ([]Property, textfile.Encoding, error) {
 // CheckKeys returns a *KeyError for the first setting that is in another encoding than its file, or has an invisible
 // character. Such a setting would pass for one of a plugin, and have no effect. Other unknown keys pass, as in Kafka.
 func CheckKeys(text []byte, lines []Property, encoding textfile.Encoding) error {
-	// In UTF-16, each pair of appended ASCII characters is one character beyond ASCII, and none of them ends a line.
-	isMispaired := func(s string) bool {
-		return encoding == textfile.UTF16 && strings.ContainsFunc(s, func(r rune) bool { return r > unicode.MaxASCII })
-	}
 	for _, p := range lines {
-		if isGarbled(p) || isMispaired(p.Key) {
+		// In UTF-16, each pair of ASCII bytes is one character beyond ASCII.
+		isMispaired := encoding == textfile.UTF16 && strings.ContainsFunc(p.Key, isBeyondASCII)
+		if isMispaired || isGarbled(p) {
 			return &KeyError{Line: p.Line}
 		}
 	}
-	if lastLine := text[bytes.LastIndexAny(text, "\r\n")+1:]; isMispaired(string(lastLine)) {
-		return &KeyError{Line: 1 + bytes.Count(text, []byte("\n"))}
+	if line := textfile.AppendedLine(text, encoding); line > 0 {
+		return &KeyError{Line: line}
 	}
 	return nil
 }
 
-// invisible removes NUL and the byte order marks, both decoded and as ISO-8859-1 shows them. It also removes UTF-8's
-// no-break and zero-width spaces, which come with text that is copied from a web page.
-var invisible = strings.NewReplacer("\x00", "", "\uFEFF", "", "ï»¿", "", "ÿþ", "", "þÿ", "",
-	"Â\u00a0", "", "â\u0080\u008b", "")
+func isBeyondASCII(r rune) bool { return r > unicode.MaxASCII }
+
+// marks removes the byte order marks, as ISO-8859-1 shows them.
+var marks = strings.NewReplacer("ï»¿", "", "ÿþ", "", "þÿ", "")
+
+// withoutInvisible removes NUL and byte order marks. It also removes special spaces and formatting characters, which
+// come with text that is copied from a web page.
+func withoutInvisible(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r == 0 || (isBeyondASCII(r) && unicode.In(r, unicode.Zs, unicode.Cf)) {
+			return -1
+		}
+		return r
+	}, marks.Replace(text))
+}
 
 func isGarbled(p Property) bool {
-	key := p.Key
+	key := javatext.UndoLatin1(p.Key)
 	if p.Value == "" {
 		key = strings.TrimRight(key, "\x00") // a crash can leave zeros from any byte on
 	}
-	visible := invisible.Replace(key)
-	line := strings.TrimSpace(visible + invisible.Replace(p.Value))
-	isBlankOrComment := line == "" || line[0] == '#' || line[0] == '!'
+	visible := withoutInvisible(key)
 	// UTF-16 that is appended to a file without a final line break continues the last value, with its own "=".
-	isContinued := strings.Contains(p.Value, "\x00=\x00")
-	return !isBlankOrComment && (visible != key || isContinued)
+	if visible == key && !strings.Contains(p.Value, "\x00=\x00") {
+		return false
+	}
+	line := strings.TrimSpace(visible + withoutInvisible(javatext.UndoLatin1(p.Value)))
+	return strings.ContainsAny(line, "abcdefghijklmnopqrstuvwxyz") && line[0] != '#' && line[0] != '!'
 }
