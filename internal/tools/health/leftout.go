@@ -13,7 +13,7 @@ type UpgradeRequest int
 const (
 	// WithRelease is --release-version or --latest. A level is left out unless it is known to be safe.
 	WithRelease UpgradeRequest = iota
-	// ByName is --feature. A level is refused only for a harm that the command has seen.
+	// ByName is --feature. A level is refused only for what the command sees to be at stake.
 	ByName
 )
 
