@@ -168,6 +168,15 @@ func TestKnownAccidents(t *testing.T) {
 		{"a voter that lists only itself loses its disk",
 			scenario{three, []accident{after(listEdited, 1), after(diskLost, 1)}, boot}, "fix: correct the list"},
 		{"all controllers lose their disks", scenario{three, []accident{after(votersLost, 1)}, boot}, "recover: yes"},
+		{"the only static voter loses the disk with its metadata, and keeps its partitions",
+			scenario{with(loneStatic, func(s *shape) {
+				s.combined = true
+				s.separateMetadata = true
+			}), []accident{after(diskLost, 1)}, boot},
+			"fix: disaster-recovery.md"},
+		{"a broker of a new cluster has a higher min.insync.replicas than the controllers",
+			scenario{with(sixMachines, func(s *shape) { s.strictBroker = 12 }), nil, question{kind: askBootstrap}},
+			"fix: raise the minimum"},
 		{"a volume is not mounted", scenario{three, []accident{after(diskUnmounted, 11)}, boot}, "fix: mount"},
 		{"a voter is deaf",
 			scenario{three, []accident{after(nodeDeaf, 3)}, question{kind: askHealth}}, "status: no"},

@@ -105,7 +105,12 @@ func (w *world) play(s scenario) {
 	}
 	healthy := len(s.accidents) == 0
 	switch s.question.kind {
-	case askBootstrap, askBoot:
+	case askBootstrap:
+		// With eligible leader replicas, a new cluster takes the controller's value, so a stricter broker must wait.
+		filesDiffer := s.shape.strictBroker != 0 && s.shape.minISRFrom == inFiles && s.shape.minISR > 1
+		mayWait := s.shape.elr && filesDiffer
+		w.askBoot(healthy && !mayWait)
+	case askBoot:
 		w.askBoot(healthy)
 	case askRestart:
 		w.askBoot(true)
