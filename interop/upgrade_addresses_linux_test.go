@@ -70,10 +70,13 @@ func TestUpgradeKeepsTheQuorum(t *testing.T) {
 		}
 		startBoth()
 		upgraded := s.upgrade(t, throughBroker, guide)
-		upgraded.require(t, 0, leftOut+`localhost:9093 \(a loopback address\) instead of `+s.entries[0])
+		upgraded.require(t, 0, leftOut+`localhost:9093 \(a loopback address\) instead of `+s.entries[0]+
+			".*First put .* into each broker's "+serversKey)
 		killServers(s.servers[0], s.servers[ofBroker])
 		startBoth()
 
+		s.addLine(t, ofBroker, serversKey+"="+s.entries[0]) // without it, the broker never finds the restarted voter
+		s.restart(t, ofBroker)
 		s.advertiseEntry(t, 0)
 		s.restart(t, 0)
 		requireBroker(t, s)
