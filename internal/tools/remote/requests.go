@@ -126,3 +126,27 @@ func NodeSettings(id int32, keys ...string) *kmsg.DescribeConfigsRequest {
 		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)), ConfigNames: keys,
 	}}}
 }
+
+// SetMinISR sets the dynamic min.insync.replicas for all brokers, and replaces any that the cluster has. The user needs
+// the ALTER_CONFIGS permission on the cluster. If the response is lost, the value may have been stored.
+func (c *Client) SetMinISR(ctx context.Context, value int, validateOnly bool) error {
+	setting := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
+	setting.Name = "min.insync.replicas"
+	setting.Op = kmsg.IncrementalAlterConfigOpSet
+	setting.Value = new(strconv.Itoa(value))
+	allBrokers := kmsg.NewIncrementalAlterConfigsRequestResource() // the empty name stands for all brokers
+	allBrokers.ResourceType = kmsg.ConfigResourceTypeBroker
+	allBrokers.Configs = append(allBrokers.Configs, setting)
+	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	q.Resources = append(q.Resources, allBrokers)
+	q.ValidateOnly = validateOnly
+
+	r, err := Query[*kmsg.IncrementalAlterConfigsResponse](ctx, c, q)
+	if err != nil {
+		return err
+	}
+	if len(r.Resources) != 1 {
+		return &Failure{Cause: Corrupt, Reason: "the response does not have one result", Final: true, Err: wire.ErrCorrupt}
+	}
+	return Refuse(kmsg.IncrementalAlterConfigs, r.Resources[0].ErrorCode, r.Resources[0].ErrorMessage)
+}
