@@ -74,8 +74,8 @@ func variableOfKey(key string) string {
 }
 
 // spelled returns key, or its variable if the operator must set that instead.
-func (l *loader) spelled(key string) string {
-	if p, _ := l.given(key); l.File == environmentName || strings.HasPrefix(p.from, variablePrefix) {
+func (c *Config) spelled(key string) string {
+	if p, _ := c.given(key); c.File == environmentName || strings.HasPrefix(p.from, variablePrefix) {
 		return variableOfKey(key)
 	}
 	return key

@@ -1,0 +1,81 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"kstorage/internal/base/problem"
+)
+
+// credentialProtocols has the settings that give a listener credentials, each with the weakest security protocol that
+// uses it.
+var credentialProtocols = map[string]string{
+	"ssl.keystore.location": "SSL",
+	"ssl.keystore.key":      "SSL",
+	"sasl.jaas.config":      "SASL_PLAINTEXT",
+}
+
+// CheckProtocolMap returns why a controller must not create a cluster, or nil. Without listener.security.protocol.map,
+// Kafka makes the controller listeners PLAINTEXT, and silently ignores their key store and their JAAS line.
+//
+// The check is only for a new cluster. A controller of an existing one must keep the protocol of its peers.
+func (c *Config) CheckProtocolMap() *problem.Problem {
+	if !c.IsController || c.Has(protocolsKey) {
+		return nil
+	}
+	for _, name := range c.ControllerListenerNames {
+		isDefault := c.Protocols[name] == plaintext && name != plaintext // that name is a choice
+		keys, _ := c.credentialsOf(name)
+		if !isDefault || len(keys) == 0 {
+			continue
+		}
+		return &problem.Problem{
+			What: fmt.Sprintf("node %d has credentials for its listener %s, but would serve PLAINTEXT there",
+				c.NodeID, name),
+			Where: fmt.Sprintf("%s (%s) has no effect without %s", keys[0], c.Source(keys[0]), protocolsKey),
+			Fix:   c.fixProtocolMap(),
+		}
+	}
+	return nil
+}
+
+// credentialsOf returns the keys that give a listener credentials, and the weakest protocol that uses all of them.
+func (c *Config) credentialsOf(listener string) (keys []string, protocol string) {
+	protocol = plaintext
+	for _, p := range c.properties {
+		s, isSetting := c.scopeOf(p.Key)
+		if !isSetting || credentialProtocols[s.name] == "" {
+			continue
+		}
+		isInherited := s.listener == "" && !c.Has(listenerPrefix(listener)+p.Key)
+		applies := s.listener == listener || isInherited
+		value, _, _ := c.Plugin(p.Key)
+		isSet := value != "" || c.Unknown(p.Key) != ""
+		if applies && isSet {
+			keys = append(keys, p.Key)
+			protocol = covering(protocol, credentialProtocols[s.name])
+		}
+	}
+	return keys, protocol
+}
+
+// fixProtocolMap prints whole maps, because a written map replaces the default one.
+func (c *Config) fixProtocolMap() string {
+	var secured, open []string
+	for _, name := range c.ControllerListenerNames {
+		_, protocol := c.credentialsOf(name)
+		secured = append(secured, name+":"+protocol)
+		open = append(open, name+":"+plaintext)
+	}
+	// Without a map, PLAINTEXT is the only name that another listener of this node can have.
+	hasOtherListener := c.IsBroker || c.Has(brokerNameKey)
+	if hasOtherListener && !slices.Contains(c.ControllerListenerNames, plaintext) {
+		secured = append(secured, plaintext+":"+plaintext)
+		open = append(open, plaintext+":"+plaintext)
+	}
+	set := "set " + c.spelled(protocolsKey) + "="
+	return "to use the credentials, " + set + strings.Join(secured, ",") + "\n" +
+		"only if any client may change the cluster, " + set + strings.Join(open, ",") + "\n" +
+		"then run the command again; all nodes need the same protocol for the controllers (docs/security.md)"
+}
