@@ -34,6 +34,9 @@ func PlanStandalone(conf *config.Config, o format.Options, root fs.FS) (*format.
 	if p := conf.RefuseNewCluster(o.LocalHostName); p != nil {
 		return nil, p
 	}
+	if p := conf.CheckProtocolMap(); p != nil {
+		return nil, p
+	}
 	if err := refuseMissingVolumes(root, dirs); err != nil {
 		return nil, err
 	}
