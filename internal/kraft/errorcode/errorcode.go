@@ -188,11 +188,15 @@ func refuseItems(r kmsg.Response, q kmsg.Request, code int16, message *string) {
 	}
 }
 
-// TopLevel returns the error of a response that has a top-level error code. The message is nil if it has none.
+// TopLevel returns the top-level error of a response. The code is 0 if the response has codes only for its items. The
+// message is nil if it has none.
 func TopLevel(r kmsg.Response) (code int16, message *string) {
 	top := reflect.ValueOf(r).Elem()
 	if field := top.FieldByName("ErrorMessage"); field.IsValid() {
 		message = field.Interface().(*string)
 	}
-	return int16(top.FieldByName("ErrorCode").Int()), message
+	if field := top.FieldByName("ErrorCode"); field.IsValid() {
+		code = int16(field.Int())
+	}
+	return code, message
 }
