@@ -12,11 +12,13 @@ import (
 	"io/fs"
 	"os"
 
+	"golang.org/x/sys/unix"
+
 	"kstorage/internal/base/textfile"
 )
 
-// FS is a file system. Errors wrap *fs.PathError or *os.LinkError, as in package os. The methods that read or write
-// a file fail with ErrSpecial for a pipe, a device or a socket.
+// FS is a file system. Errors wrap *fs.PathError or *os.LinkError, as in package os. The methods that open an
+// existing file fail with ErrSpecial for a pipe, a device or a socket.
 type FS interface {
 	// ReadFile reads a text file. It fails for one of more than textfile.MaxBytes.
 	ReadFile(name string) ([]byte, error)
@@ -25,7 +27,8 @@ type FS interface {
 	Lstat(name string) (fs.FileInfo, error)
 	ReadDir(name string) ([]fs.DirEntry, error)
 	MkdirAll(name string, perm fs.FileMode) error
-	// Create creates an empty file for writing. An existing file is truncated and keeps its mode.
+	// Create creates an empty file for writing. It fails with fs.ErrExist if the name is taken, so it never
+	// follows a link that another user has put there.
 	Create(name string, perm fs.FileMode) (File, error)
 	// OpenAppend opens an existing file for appending.
 	OpenAppend(name string) (File, error)
@@ -101,9 +104,14 @@ func (osFS) MkdirAll(name string, perm fs.FileMode) error {
 	return os.MkdirAll(name, perm)
 }
 func (osFS) Create(name string, perm fs.FileMode) (File, error) {
-	return openFile(name, os.O_CREATE|os.O_TRUNC, perm)
+	return openFile(name, os.O_CREATE|os.O_EXCL, perm)
 }
-func (osFS) OpenAppend(name string) (File, error) { return openFile(name, 0, 0) }
+func (osFS) OpenAppend(name string) (File, error) {
+	if err := RefuseSpecial(name); err != nil {
+		return nil, err
+	}
+	return openFile(name, 0, 0)
+}
 func (osFS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
 func (osFS) Link(oldName, newName string) error   { return os.Link(oldName, newName) }
 func (osFS) Remove(name string) error             { return os.Remove(name) }
@@ -124,9 +132,6 @@ func (osFS) SyncDir(name string) error {
 type osFile struct{ *os.File }
 
 func openFile(name string, flags int, perm fs.FileMode) (File, error) {
-	if err := RefuseSpecial(name); err != nil {
-		return nil, err
-	}
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_APPEND|flags, perm)
 	if err != nil {
 		return nil, err
@@ -137,8 +142,13 @@ func openFile(name string, flags int, perm fs.FileMode) (File, error) {
 // Temp writes a file whose content is durable, but not its name: until Replace has renamed it, a crash may remove or
 // empty it. write writes the content. The file has the mode perm, subject to the umask. After an error Temp removes the
 // file. It replaces a file that an earlier crash has left.
-func Temp(d FS, name string, perm fs.FileMode, write func(io.Writer) error) (err error) {
-	// A crash after the Chmod below leaves a read-only file, which cannot be opened for writing.
+func Temp(d FS, name string, perm fs.FileMode, write func(io.Writer) error) error {
+	return TempFor(d, name, perm, nil, write)
+}
+
+// TempFor is Temp for a file that may be meant for another user. Unless choose is nil, the file gets that owner, as far
+// as the system allows.
+func TempFor(d FS, name string, perm fs.FileMode, choose ChooseOwner, write func(io.Writer) error) (err error) {
 	if err := d.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -160,6 +170,10 @@ func Temp(d FS, name string, perm fs.FileMode, write func(io.Writer) error) (err
 		if err := f.Chmod(perm); err != nil {
 			return err
 		}
+	}
+	// The owner comes after the mode, because root in a container may lack the capability to change another user's file.
+	if file, hasOwner := f.(osFile); hasOwner && choose != nil {
+		give(file.File, choose, unix.R_OK)
 	}
 	if err := f.Sync(); err != nil {
 		return err

@@ -160,6 +160,7 @@ func files(t tester, fsys disk.FS) (names []string) {
 
 func put(t tester, fsys disk.FS, name string, data []byte) {
 	t.Helper()
+	fsys.Remove(name) // Create reports a file that stays
 	f, err := fsys.Create(name, 0o644)
 	if err != nil {
 		t.Fatal(err)

@@ -20,9 +20,9 @@
 // Kill returns the disk after the death of the process alone. It has all changes, and those not synced before are still
 // not durable. Restart returns the disk as the machine may find it after a loss of power:
 //
-//   - A file has its last synced content, plus a prefix of the later changes (writes, and truncations by Create and
-//     Truncate). The prefix may end within a write. So a file that was never synced may be empty. Zero bytes may
-//     replace some of the rest, and sectors of the prefix, because a disk writes sectors in any order.
+//   - A file has its last synced content, plus a prefix of the later changes (writes and truncations). The prefix may
+//     end within a write. So a file that was never synced may be empty. Zero bytes may replace some of the rest, and
+//     sectors of the prefix, because a disk writes sectors in any order.
 //   - A directory has the entries of its last SyncDir, plus a prefix of the later changes (a file or directory created,
 //     renamed or removed). Changes become durable in order, but independently for each directory. A rename survives
 //     completely or not at all. A directory whose own entry is lost takes everything in it along, even if that was
@@ -249,21 +249,16 @@ func (d *Disk) Create(name string, perm fs.FileMode) (disk.File, error) {
 	dir, n, err := d.lookup(name)
 	switch {
 	case err != nil:
-	case n != nil && n.isDir():
-		err = syscall.EISDIR
-	case n != nil && n.mode&0o200 == 0:
-		err = syscall.EACCES
+	case n != nil:
+		err = syscall.EEXIST
 	default:
 		err = d.step("create", name)
 	}
 	if err != nil {
 		return nil, pathError("open", name, err)
 	}
-	if n == nil {
-		n = &node{mode: perm.Perm()}
-		dir.change(change{name: path.Base(clean(name)), node: n})
-	}
-	n.cut(0)
+	n = &node{mode: perm.Perm()}
+	dir.change(change{name: path.Base(clean(name)), node: n})
 	return &file{d, n, name, false}, nil
 }
 

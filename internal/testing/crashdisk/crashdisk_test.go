@@ -95,10 +95,10 @@ func TestRestart(t *testing.T) {
 			[]string{"x", "xy", "xyz", "x0", "x00", "xy0"}, "x", "xyz"},
 		{"two writes are torn in order", "create a; syncdir .; write a xy; write a z", "a",
 			[]string{"", "x", "xy", "xyz", "0", "00", "000", "x0", "x00", "xy0"}, "", "xyz"},
-		{"emptied", "create a; write a xy; sync a; syncdir .; create a", "a", []string{"xy", ""}, "xy", ""},
-		{"emptied and written again", "create a; write a xy; sync a; syncdir .; create a; write a 1", "a",
+		{"emptied", "create a; write a xy; sync a; syncdir .; cut a", "a", []string{"xy", ""}, "xy", ""},
+		{"emptied and written again", "create a; write a xy; sync a; syncdir .; cut a; write a 1", "a",
 			[]string{"xy", "", "1", "0"}, "xy", "1"},
-		{"emptied, written again, synced", "create a; write a xy; sync a; syncdir .; create a; write a 1; sync a", "a",
+		{"emptied, written again, synced", "create a; write a xy; sync a; syncdir .; cut a; write a 1; sync a", "a",
 			[]string{"1"}, "1", "1"},
 		{"cut", "create a; write a xyz; sync a; syncdir .; cut a x", "a", []string{"xyz", "x"}, "xyz", "x"},
 		{"cut, synced", "create a; write a xyz; sync a; syncdir .; cut a x; syncdata a", "a", []string{"x"}, "x", "x"},
@@ -228,7 +228,7 @@ func TestKill(t *testing.T) {
 		t.Errorf("after a loss of power: %q, %q", content(lost, "a"), names(lost))
 	}
 	// The two disks are independent.
-	if err := errors.Join(script(d, "create a; write a 1"), script(killed, "create a; write a 2; remove c")); err != nil {
+	if err := errors.Join(script(d, "append a; cut a; write a 1"), script(killed, "append a; cut a; write a 2; remove c")); err != nil {
 		t.Fatal(err)
 	}
 	if content(d, "a") != "1" || names(d) != "a c" || content(killed, "a") != "2" || names(killed) != "a" {
@@ -255,6 +255,9 @@ func TestTempReplaceNeverShowsATornFile(t *testing.T) {
 		return disk.Replace(d, "a.tmp", "a")
 	}
 	carelessly := func(d disk.FS) error {
+		if err := d.Remove("a.tmp"); err != nil {
+			return err
+		}
 		f, err := d.Create("a.tmp", 0o600)
 		if err != nil {
 			return err
@@ -328,8 +331,8 @@ func TestFailAt(t *testing.T) {
 		}
 		// The disk works again.
 		d.FailAt(0, nil)
-		if err := script(d, "mkdir d; create d/a; write d/a again"); err != nil || content(d, "d/a") != "again" {
-			t.Errorf("step %d, afterwards: %v, %q", tt.step, err, content(d, "d/a"))
+		if err := script(d, "mkdir d; create d/c; write d/c again"); err != nil || content(d, "d/c") != "again" {
+			t.Errorf("step %d, afterwards: %v, %q", tt.step, err, content(d, "d/c"))
 		}
 	}
 }
@@ -405,7 +408,7 @@ func TestReadOnlyFile(t *testing.T) {
 	if info, err := d.Restart(Kept).Stat("a"); err != nil || info.Mode() != 0o400 || info.Name() != "a" {
 		t.Errorf("%v, %v", info, err)
 	}
-	if _, err := d.Create("a", 0o644); !errors.Is(err, fs.ErrPermission) {
+	if _, err := d.Create("a", 0o644); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("Create over a read-only file: %v", err)
 	}
 	if _, err := d.OpenAppend("a"); !errors.Is(err, fs.ErrPermission) {

@@ -56,8 +56,8 @@ func TestAccessFSReportsFailures(t *testing.T) {
 		t.Errorf("MkdirAll: got %v, want ENOSPC", err)
 	}
 	must(t, os.Symlink("target", name))
-	if _, err := (accessFS{FS: disk.OS}).Create(name, filePerm); !errors.Is(err, syscall.ELOOP) {
-		t.Errorf("a link, which cannot get the permissions: got %v, want ELOOP", err)
+	if _, err := (accessFS{FS: disk.OS}).Create(name, filePerm); !errors.Is(err, fs.ErrExist) {
+		t.Errorf("a link: got %v, want fs.ErrExist", err)
 	}
 }
 

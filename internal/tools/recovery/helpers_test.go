@@ -169,6 +169,7 @@ func (h *history) store(fsys disk.FS, node int) string {
 
 func put(t testing.TB, fsys disk.FS, name string, data []byte) {
 	t.Helper()
+	fsys.Remove(name) // Create reports a file that stays
 	f, err := fsys.Create(name, 0o644)
 	must(t, err)
 	_, err = f.Write(data)

@@ -64,14 +64,8 @@ func (st *Storage) lock(d *logDir) error {
 	if err := st.fs.Access(d.Path); err != nil {
 		return st.fail(d, "use", d.Path, err)
 	}
-	if _, err := st.fs.Stat(name); errors.Is(err, fs.ErrNotExist) {
-		f, err := st.fs.Create(name, logdir.FilePerm)
-		if err == nil {
-			err = f.Close() // before the lock is taken: closing it afterwards would lose the lock
-		}
-		if err != nil {
-			return st.fail(d, "create", name, err)
-		}
+	if err := st.createLockFile(name); err != nil {
+		return st.fail(d, "create", name, err)
 	}
 	release, failed := logdir.Lock(st.fs, d.Path)
 	if failed == nil {
@@ -85,4 +79,23 @@ func (st *Storage) lock(d *logDir) error {
 			Fix:  "stop the node or command that uses it, or give this node its own log directories"}
 	}
 	return st.fail(d, "", "", failed)
+}
+
+// createLockFile creates the file if it is missing.
+func (st *Storage) createLockFile(name string) error {
+	isMissing := func() bool {
+		_, err := st.fs.Stat(name)
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	if !isMissing() {
+		return nil
+	}
+	f, err := st.fs.Create(name, logdir.FilePerm)
+	if errors.Is(err, fs.ErrExist) && !isMissing() { // another node is starting too, and the lock decides
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return f.Close() // before the lock is taken: closing it afterwards would lose the lock
 }
