@@ -136,7 +136,8 @@ func (p *Plan) writeSnapshot(temp string, perm fs.FileMode, h snapshot.Header, r
 	if p.snapshot != nil {
 		fill = p.snapshot.ForNewCluster(p.ClusterIDProposal).WriteSnapshot
 	}
-	return disk.Temp(p.disk, temp, perm, func(w io.Writer) error { return snapshot.Write(w, h, fill) })
+	write := func(w io.Writer) error { return snapshot.Write(w, h, fill) }
+	return disk.TempFor(p.disk, temp, perm, ownerFor(perm), write)
 }
 
 // replaceSnapshot writes a whole snapshot, and gives it its name.

@@ -82,6 +82,7 @@ import (
 //	properties.go       chooses version 1 or 2 of meta.properties, and writes it
 //	bootstrap.go        chooses between the two checkpoints, and deletes or writes bootstrap.checkpoint
 //	zerocheckpoint.go   writes the zero checkpoint
+//	owner.go            chooses the mode and the owner of both checkpoints
 
 // Options describe a node and how to format it. Comments name the setting in server.properties, or the option of
 // kafka-storage, with the same meaning.

@@ -14,8 +14,6 @@ import (
 	"kstorage/internal/storage/logdir"
 )
 
-const checkpointPerm fs.FileMode = 0o400 // as in Kafka
-
 // metadataLog returns the directory of the metadata log.
 func (p *Plan) metadataLog() string {
 	return disk.Join(p.options.MetadataLogDir, checkpoint.MetadataDir)
@@ -31,6 +29,7 @@ func (p *Plan) writeZeroCheckpoint(records [][]byte) error {
 	if err := logdir.Make(p.disk, logDir); err != nil {
 		return dirError(dir, "create", logDir, err)
 	}
+	disk.GiveEmptyDir(p.disk, logDir, serverOf) // the checkpoint takes its owner from there
 	name := p.zeroPath()
 	if p.forOlderServer {
 		records = nil // they go into bootstrap.checkpoint
