@@ -5,6 +5,7 @@ package backup
 import (
 	"crypto/rand"
 	"io"
+	"io/fs"
 	"time"
 
 	"kstorage/internal/base/disk"
@@ -22,7 +23,7 @@ func (b *Backup) Write(fsys disk.FS, path string, now time.Time) error {
 		return err
 	}
 	temp := disk.Join(disk.Parent(path), ".kstorage-"+rand.Text()+".tmp") // two runs may overlap
-	err := disk.Temp(fsys, temp, 0o600, func(w io.Writer) error { return b.Stream(w, now) })
+	err := disk.TempFor(fsys, temp, 0o600, keepOwner(fsys, path), func(w io.Writer) error { return b.Stream(w, now) })
 	if err != nil {
 		return err
 	}
@@ -34,6 +35,19 @@ func (b *Backup) Write(fsys disk.FS, path string, now time.Time) error {
 		fsys.Remove(temp)
 	}
 	return err
+}
+
+// keepOwner lets the next job of a user replace a backup that root has taken. That user must own the directory too: in
+// a shared one, any user could leave an empty file at path to receive the secrets.
+func keepOwner(fsys disk.FS, path string) disk.ChooseOwner {
+	return func(dir fs.FileInfo) disk.Owner {
+		owner := disk.Owner{UID: disk.Keep, GID: disk.Keep}
+		user := disk.OwnerOf(dir).UID
+		if old, err := fsys.Lstat(path); err == nil && disk.OwnerOf(old).UID == user {
+			owner.UID = user
+		}
+		return owner
+	}
 }
 
 // verify checks the structure, offsets and checksums of a file. The writer has decoded each of its records.
