@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -20,9 +21,6 @@ import (
 
 const fixUser = "run the command as root, or as the user of the node"
 
-// keepGroup is the group id with which chown changes nothing.
-const keepGroup = -1
-
 // ofOthers are the permissions of users who neither own a file nor are in its group.
 const ofOthers = 0o007
 
@@ -34,8 +32,8 @@ type permissions struct {
 }
 
 func permissionsOf(info fs.FileInfo) permissions {
-	stat := info.Sys().(*syscall.Stat_t)
-	return permissions{uid: int(stat.Uid), gid: int(stat.Gid), mode: info.Mode() & (fs.ModePerm | fs.ModeSetgid)}
+	owner := disk.OwnerOf(info)
+	return permissions{uid: owner.UID, gid: owner.GID, mode: info.Mode() & (fs.ModePerm | fs.ModeSetgid)}
 }
 
 // isReadableLike reports whether a file is open to the owner of model, to its group, or to all users.
@@ -45,7 +43,11 @@ func (p permissions) isReadableLike(model permissions) bool {
 }
 
 // access has the permissions for a node's new files and directories.
-type access struct{ file, dir permissions }
+type access struct {
+	file, dir permissions
+	// forAnyUser says that nothing shows the node's user, so even the files with secrets must be readable for all.
+	forAnyUser bool
+}
 
 // readAccess takes the permissions from a metadata directory.
 func readAccess(metadataDir string) (access, error) {
@@ -75,19 +77,28 @@ func emptyAccess(dir fs.FileInfo, isOwn bool) access {
 	p.isLeast = true
 	groupWrites := p.mode&0o020 != 0
 	allWrite := p.mode&0o002 != 0
+	isOpenVolume := isOwn && disk.IsOpenToAll(dir)
 	switch {
-	case allWrite && isOwn && dir.Mode()&(fs.ModeSticky|fs.ModeSetgid) == 0:
+	case isOpenVolume && p.canBeApplied():
 		p.mode = 0o777
 	case groupWrites && (!allWrite || p.mode&fs.ModeSetgid != 0):
 		p.mode = 0o770
 	case os.Geteuid() == 0:
 		p.mode = 0o700
 	default:
-		p = permissions{uid: os.Geteuid(), gid: keepGroup, mode: 0o700, isLeast: true}
+		p = permissions{uid: os.Geteuid(), gid: disk.Keep, mode: 0o700, isLeast: true}
 	}
-	a := access{file: p, dir: p}
+	// Any other user than root, who runs the command or owns the volume, counts as the node's.
+	a := access{file: p, dir: p, forAnyUser: isOpenVolume && os.Geteuid() == 0 && p.uid == 0}
 	a.file.mode &= 0o664
 	return a
+}
+
+// canBeApplied reports whether this user can give a new file the owner or the group of p.
+func (p permissions) canBeApplied() bool {
+	user := os.Geteuid()
+	groups, _ := os.Getgroups() // without them, the files are this user's alone
+	return user == 0 || user == p.uid || os.Getegid() == p.gid || slices.Contains(groups, p.gid)
 }
 
 func nearestDirectory(path string) (fs.FileInfo, error) {
@@ -150,10 +161,11 @@ func (f accessFS) Create(name string, perm fs.FileMode) (disk.File, error) {
 		return nil, err
 	}
 	wanted := f.access.file
-	if perm&ofOthers == 0 { // the file has secrets, even if the node's older files are open to all
+	hasSecrets := perm&ofOthers == 0
+	if hasSecrets && !f.access.forAnyUser { // even if the node's older files are open to all
 		wanted.mode &^= ofOthers
 	}
-	if err := wanted.applyTo(name); err != nil {
+	if err := wanted.applyTo(file.(descriptor)); err != nil {
 		return nil, errors.Join(err, file.Close(), f.Remove(name))
 	}
 	return file, nil
@@ -169,17 +181,24 @@ func (f accessFS) MkdirAll(name string, perm fs.FileMode) error {
 	if err := f.FS.MkdirAll(name, perm); err != nil {
 		return err
 	}
-	return f.access.dir.applyTo(name)
+	dir, err := os.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return f.access.dir.applyTo(dir)
+}
+
+// descriptor is an open file of the operating system. Its name may lead to another file by now.
+type descriptor interface {
+	Stat() (fs.FileInfo, error)
+	Chown(uid, gid int) error
+	Chmod(mode fs.FileMode) error
 }
 
 // applyTo gives a new file the group and the mode. A refusal counts only if the result is unreadable, because some file
 // systems, such as SMB, give all files the same permissions.
-func (p permissions) applyTo(name string) error {
-	file, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
+func (p permissions) applyTo(file descriptor) error {
 	if p.isLeast {
 		created, err := file.Stat()
 		if err != nil {
@@ -187,7 +206,7 @@ func (p permissions) applyTo(name string) error {
 		}
 		p.mode |= permissionsOf(created).mode
 	}
-	refusal := errors.Join(file.Chown(-1, p.gid), file.Chmod(p.mode))
+	refusal := errors.Join(file.Chown(disk.Keep, p.gid), file.Chmod(p.mode))
 	info, err := file.Stat()
 	if err != nil || permissionsOf(info).isReadableLike(p) {
 		return err

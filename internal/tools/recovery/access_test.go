@@ -14,13 +14,17 @@ import (
 
 // The node may be another user, which can read the snapshot only through these permissions.
 func TestSnapshotIsOpenToTheNode(t *testing.T) {
+	inOpenVolume := fs.FileMode(0o660)
+	if os.Geteuid() == 0 { // root cannot know the node's user
+		inOpenVolume = 0o664
+	}
 	for reason, test := range map[string]struct {
 		model      string // a file of the node; "": the directory of an empty node
 		mode, want fs.FileMode
 	}{
 		"the log is open to a group":        {checkpoint.MetadataDir + "/00000000000000000000.log", 0o660, 0o660},
 		"a group can write to the volume":   {"", 0o770, 0o660},
-		"all users can write to the volume": {"", 0o777, 0o660},
+		"all users can write to the volume": {"", 0o777, inOpenVolume},
 		"the log is open to all users":      {checkpoint.MetadataDir + "/00000000000000000000.log", 0o644, 0o640},
 		"others can only read the volume":   {"", 0o755, 0o600},
 	} {

@@ -102,23 +102,22 @@ func (n *emptyNode) leftovers(fsys disk.FS) (snapshots []string, err error) {
 	return snapshots, nil
 }
 
-// ownerWarnings warns of what the recovery creates for root alone. It cannot know the user of the service,
-// unless that user owns the metadata directory or its parent.
+// ownerWarnings warns of what root creates without knowing the user of the service. It knows that user only
+// if that user owns the metadata directory or its parent.
 func (n *emptyNode) ownerWarnings() (texts []string) {
 	a, err := readAccess(n.dirs.MetadataDir)
 	if err != nil || a.file.uid != 0 || os.Geteuid() != 0 { // the run reports the error
 		return nil
 	}
+	if a.forAnyUser {
+		texts = append(texts, fmt.Sprintf("any user can write to %s and can be the node, so any user can read the "+
+			"secrets in the new snapshot. To keep them private, recover as the node's user", n.dirs.MetadataDir))
+	}
 	for _, f := range n.files {
-		created := f.Dir
-		info, err := os.Stat(f.Dir)
-		if err == nil && f.Dir == n.dirs.MetadataDir && info.Mode()&0o002 != 0 { // any user can be the node
-			created = "a snapshot in " + f.Dir
-		} else if !errors.Is(err, fs.ErrNotExist) {
-			continue
+		if _, err := os.Stat(f.Dir); errors.Is(err, fs.ErrNotExist) {
+			texts = append(texts, fmt.Sprintf("the recovery creates %s for root. If the node runs as another user, "+
+				"run this after the recovery: %v", f.Dir, logdir.ChownNewFiles(disk.OS, "USER:", f.Dir)))
 		}
-		texts = append(texts, fmt.Sprintf("the recovery creates %s for root. If the node runs as another user, "+
-			"run this after the recovery: %v", created, logdir.ChownNewFiles(disk.OS, "USER:", f.Dir)))
 	}
 	return texts
 }
