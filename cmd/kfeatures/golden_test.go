@@ -287,11 +287,11 @@ func newPlayer(t *testing.T, c goldenCase, network *nodetest.Network) *player {
 	return p
 }
 
-// defaultMinimum describes a node whose file has no min.insync.replicas, like those of the recordings.
+// defaultMinimum describes a cluster that has Kafka's default as its value, so that an upgrade adds no request for it.
 func defaultMinimum() *kmsg.DescribeConfigsResponse {
 	return &kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{{
 		Configs: []kmsg.DescribeConfigsResponseResourceConfig{
-			{Name: "min.insync.replicas", Value: new("1"), Source: kmsg.ConfigSourceDefaultConfig},
+			{Name: "min.insync.replicas", Value: new("1"), Source: kmsg.ConfigSourceDynamicDefaultBrokerConfig},
 		},
 	}}}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"slices"
+	"strings"
 
 	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/health"
@@ -19,10 +20,27 @@ func (u *levelUpdate) leaveOutHeldBack() {
 	}
 }
 
+// warnOfLeftOut prints the way out below each reason, because a warning itself has only one line.
 func (s *session) warnOfLeftOut(leftOut []health.LeftOut) {
 	for _, l := range leftOut {
-		s.Warn(l.Warning())
+		if s.JSON {
+			s.Warn(l.Warning())
+			continue
+		}
+		lines := strings.Split(l.Warning(), "\n")
+		s.Warn(lines[0])
+		for _, line := range lines[1:] {
+			s.Note("  " + line)
+		}
 	}
+}
+
+// waysOut returns the lines that follow the reasons of the levels that Raise has held back.
+func (u levelUpdate) waysOut() (lines []string) {
+	for _, refusal := range u.Refused {
+		lines = append(lines, strings.Split(client.HeldBack(refusal), "\n")[1:]...)
+	}
+	return lines
 }
 
 // leftOutText has a line for each level. A preview is a plan or a dry run.

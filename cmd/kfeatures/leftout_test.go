@@ -99,3 +99,28 @@ func TestFixNamesTheReleaseThatHasTheLevel(t *testing.T) {
 		line("--bootstrap-server %s", command).require(t, 1, "first run every node with Kafka "+release+" or newer")
 	}
 }
+
+func TestRepeatedRunNamesWhatIsStillOff(t *testing.T) {
+	const stillOff = "Still off: kraft.version. For details, run: kfeatures " + throughFirstBroker
+	c := healthyCluster{voters: 1, release: "4.3", secured: true}
+	withShippedVoters(t, threeMachines[:1], threeMachines, func(t *testing.T, q *realQuorum) {
+		c.start(t, q)
+		c.run(q, throughFirstBroker, guideLine).require(t, 0, "kraft.version was left out")
+		for _, command := range []string{"plan", "upgrade --latest"} {
+			c.run(q, throughFirstBroker, command).require(t, 0, stillOff, " plan --release-version 4.4\n")
+		}
+		c.run(q, "--bootstrap-controller kafka1:9093", guideLine).require(t, 0, "kraft.version was upgraded")
+		if plan := c.run(q, throughFirstBroker, "plan"); strings.Contains(plan.stdout, "Still off") {
+			t.Errorf("%+v", plan)
+		}
+	})
+}
+
+func TestEachLevelHasItsOwnReasonBelowRegistration(t *testing.T) {
+	withBrokersAt(t, "3.6", "2", "3", func(q *frontedQuorum) {
+		q.run(enableELR+" --feature metadata.version=33").require(q.t, 1,
+			"Could not upgrade eligible.leader.replicas.version to 1. The feature stays disabled: ",
+			"Could not upgrade metadata.version to 33. It was not sent, because eligible.leader.replicas.version=1 is")
+		q.run("describe").require(q.t, 0, "FinalizedVersionLevel: 3.6-IV2")
+	})
+}

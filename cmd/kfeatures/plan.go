@@ -76,6 +76,7 @@ func (s *session) plan(ctx context.Context, o *planOptions) error {
 	s.WarnAll(v.Unseen)
 	s.WarnAll(plan.Warnings)
 	s.WarnAll(v.RegistrationWarnings(plan.Levels))
+	s.WarnAll(v.StorePreview(plan.Levels))
 	s.warnOfLeftOut(plan.LeftOut)
 	if client.ExcludesKafka(plan.Levels) && !client.ExcludesKafka(v.Levels) {
 		s.Warn(s.kafkaCannotJoin(health.VersionIn(plan.Levels)))
@@ -131,6 +132,9 @@ func (s *session) planText(plan *health.Plan, command string) string {
 		fmt.Fprintf(&b, "\nTo upgrade to %s, run:\n  %s\n", plan.Release, command)
 	case len(plan.Blockers) == 0 && len(plan.LeftOut) == 0:
 		b.WriteString("\nThere is nothing to upgrade.\n")
+	}
+	if plan.StillOff != "" {
+		fmt.Fprintln(&b, plan.StillOff)
 	}
 	if plan.Remark != "" {
 		fmt.Fprintf(&b, "\n%s\n", plan.Remark)

@@ -44,10 +44,14 @@ func (s *session) report(ctx context.Context, o *changeOptions, cluster *client.
 	out.WriteString(leftOutText(u.leftOut, o.dryRun.On))
 	document := s.updateDocument(o, wanted, refused, u.leftOut)
 	if failed > 0 {
+		fixes := u.waysOut()
+		if fix := s.fixRefusal(ctx, o, cluster, u); fix != "" {
+			fixes = slices.Insert(fixes, 0, fix)
+		}
 		total := &problem.Problem{
 			Verbatim: true,
 			What:     fmt.Sprintf("%d out of %d operation(s) failed.", failed, len(wanted)),
-			Fix:      s.fixRefusal(ctx, o, cluster, u),
+			Fix:      strings.Join(fixes, "\n"),
 		}
 		printErr := s.printUpdate(document, out.String())
 		return errors.Join(printErr, total, u.Obstacle, s.explain(u.Err))

@@ -177,14 +177,17 @@ func TestPlanOffersNoUpgradeThatTheClusterRefuses(t *testing.T) {
 }
 
 func TestNamedUpgradeWarnsOfItsRisks(t *testing.T) {
-	for level, want := range map[string]string{
-		"eligible.leader.replicas.version=1": "may weaken acks=all",
-		"metadata.version=27":                "the voters are not checked yet",
+	for level, want := range map[string]struct {
+		exit int
+		text string
+	}{
+		"eligible.leader.replicas.version=1": {1, "may weaken acks=all"},
+		"metadata.version=27":                {0, "the voters are not checked yet"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := standbyOf41()
 			c.known = map[string][3]int16{"metadata.version": {7, 27, 14}, "eligible.leader.replicas.version": {0, 1, 0}}
-			c.run(c.startBroker(t, 0), "upgrade --dry-run --feature "+level).require(t, 0, want)
+			c.run(c.startBroker(t, 0), "upgrade --dry-run --feature "+level).require(t, want.exit, want.text)
 		})
 	}
 }

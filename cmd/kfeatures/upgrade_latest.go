@@ -88,6 +88,9 @@ func (s *session) reportUnchanged(
 		text = "Only a newer release is blocked: " + staysText(present) + ".\n"
 	}
 	text += leftOutText(plan.LeftOut, o.dryRun.On)
+	if plan.StillOff != "" {
+		text += plan.StillOff + "\n"
+	}
 	waits := o.wait.On && (o.atLeast.IsSet() || !isBlocked)
 	if !waits {
 		return s.printUpdate(document, text)

@@ -236,8 +236,8 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 	if s.Upgrade && s.view.Node(q.LeaderID).Newest.IsUnknown() {
 		s.cluster.Features().askLeaderRelease(ctx, s.view)
 	}
-	if s.Upgrade && s.Settings && !s.cluster.options.Controllers && s.view.NeedsLeadersFile() {
-		s.addLeadersFile(ctx)
+	if s.Upgrade && s.Settings && s.view.MayEnableELR() {
+		s.addClusterMinISR(ctx, n)
 	}
 	return nil
 }

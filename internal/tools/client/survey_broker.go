@@ -111,7 +111,7 @@ func (s *surveyor) firstCaughtUp(ctx context.Context, brokers []Node) (_ Node, f
 		if err := s.cluster.discovery.checkForwardsQuorum(ctx, broker); err != nil {
 			return false // its feature epoch is no offset
 		}
-		applied := s.awaitMetadata(ctx, broker, s.view.Watch.Last.HighWatermark)
+		applied := s.cluster.awaitMetadata(ctx, broker, s.view.Watch.Last.HighWatermark)
 		if applied.IsYes() {
 			cancel()
 		}
@@ -127,10 +127,10 @@ func (s *surveyor) firstCaughtUp(ctx context.Context, brokers []Node) (_ Node, f
 // awaitMetadata waits until a broker serves the metadata up to an end offset, or ctx ends. The feature epoch in a
 // broker's ApiVersions response is the last offset of the image from which it responds. The leader's view would not do:
 // it shows what a node id has fetched, not what this process has applied.
-func (s *surveyor) awaitMetadata(ctx context.Context, broker Node, endOffset int64) evidence.Fact {
+func (c *Cluster) awaitMetadata(ctx context.Context, broker Node, endOffset int64) evidence.Fact {
 	applied := evidence.Unknown("%v does not respond", broker)
 	for {
-		d, err := s.cluster.Features().askNode(ctx, broker)
+		d, err := c.Features().askNode(ctx, broker)
 		if err != nil {
 			return applied
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
@@ -29,6 +30,8 @@ const (
 	listenersKey    = "controller.listener.names"
 )
 
+const deniedConfigs = "the user lacks the DESCRIBE_CONFIGS permission on the cluster"
+
 type configs = []kmsg.DescribeConfigsResponseResourceConfig
 
 // nodeReport is what a node reports about itself.
@@ -39,6 +42,7 @@ type nodeReport struct {
 	usesZooKeeper   bool // that broker runs in ZooKeeper mode
 	portClosed      bool // its machine has refused or closed a connection, for another reason than refusesLogin
 	refusesLogin    bool // see isLoginRefusedByBroker
+	deniesConfigs   bool // the user may not read its settings
 	appliesMetadata evidence.Fact
 }
 
@@ -163,13 +167,13 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
 	epochIsOffset := isBroker && !r.usesZooKeeper
 	if epochIsOffset && (s.AsksBrokers || s.Stopping != nil) {
 		endOffset := s.view.Watch.First.HighWatermark
-		caughtUp := d.Epoch+1 >= endOffset || s.awaitMetadata(ctx, n, endOffset).IsYes()
+		caughtUp := d.Epoch+1 >= endOffset || s.cluster.awaitMetadata(ctx, n, endOffset).IsYes()
 		r.appliesMetadata = evidence.Is(caughtUp)
 	}
 	// The fetches of a combined node's controller must not pass for those of a leader of partitions.
 	mayLackBroker := s.Logs && !isBroker && s.view.Nodes[n.ID].Unfenced.IsYes()
 	if s.needsSettings(n.ID) || mayLackBroker {
-		r.configs = s.askConfigs(ctx, n)
+		s.askSettings(ctx, n, r)
 	}
 }
 
@@ -183,46 +187,44 @@ func (s *surveyor) locate(ctx context.Context, n Node) (Node, error) {
 	return s.cluster.discovery.locate(ctx, n)
 }
 
-// addLeadersFile is for the client of a broker, which does not show the settings of the controllers.
-func (s *surveyor) addLeadersFile(ctx context.Context) {
-	q := s.view.Watch.Last
-	s.cluster.askLeaderUnsecured(ctx, q, func(ctx context.Context, client *remote.Client, _ Node) error {
-		response, err := client.Do(ctx, configsRequest(q.LeaderID))
-		r, _ := response.(*kmsg.DescribeConfigsResponse)
-		if found := configsIn(r, err); !found.IsUnknown() {
-			s.addSettings(s.view.Node(q.LeaderID), nodeReport{configs: found})
-		}
-		return err
-	})
-}
-
-func (s *surveyor) askConfigs(ctx context.Context, n Node) evidence.Value[configs] {
-	return configsIn(ask[*kmsg.DescribeConfigsResponse](ctx, s.cluster, n, configsRequest(n.ID)))
-}
-
-func configsRequest(id int32) kmsg.Request {
-	request := remote.NodeSettings(id, minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey, unstableKey, listenersKey)
+// askSettings adds the settings of a node to r.
+func (s *surveyor) askSettings(ctx context.Context, n Node, r *nodeReport) {
+	request := remote.NodeSettings(n.ID, minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey, unstableKey, listenersKey)
 	request.IncludeSynonyms = true
-	return request
+	all, err := s.cluster.askConfigs(ctx, n, request)
+	switch {
+	case err == nil:
+		r.configs = evidence.Of(all)
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		r.configs = evidence.Missing[configs](deniedConfigs)
+		r.deniesConfigs = true
+	default:
+		r.configs = evidence.Missing[configs]("%s", reasons(err))
+	}
 }
 
-func configsIn(r *kmsg.DescribeConfigsResponse, err error) evidence.Value[configs] {
-	if err == nil && len(r.Resources) == 0 {
-		err = errors.New("its response is empty")
-	}
-	if err == nil {
-		err = remote.Refuse(kmsg.DescribeConfigs, r.Resources[0].ErrorCode, r.Resources[0].ErrorMessage)
-	}
-	if err != nil {
-		return evidence.Missing[configs]("%s", reasons(err))
-	}
-	return evidence.Of(r.Resources[0].Configs)
+// askConfigs returns the settings of the only resource in a request.
+func (c *Cluster) askConfigs(ctx context.Context, n Node, q *kmsg.DescribeConfigsRequest) (configs, error) {
+	return send(ctx, c.discovery, n, idempotentRequest, func(ctx context.Context, client *remote.Client) (configs, error) {
+		r, err := remote.Query[*kmsg.DescribeConfigsResponse](ctx, client, q)
+		if err != nil {
+			return nil, err
+		}
+		if len(r.Resources) == 0 {
+			return nil, errors.New("its response is empty")
+		}
+		resource := r.Resources[0]
+		return resource.Configs, remote.Refuse(kmsg.DescribeConfigs, resource.ErrorCode, resource.ErrorMessage)
+	})
 }
 
 // addSettings keeps each source of min.insync.replicas apart: eligible leader replicas change which one applies.
 func (s *surveyor) addSettings(n *health.Node, r nodeReport) {
 	all, known := r.configs.Get()
 	if !known {
+		if r.deniesConfigs && n.Broker.IsYes() {
+			s.view.ConfigsDenied = true
+		}
 		if s.fileMatters(n) {
 			s.unseen("cannot read the settings of node %d: %s", n.ID, r.configs.Reason())
 		}

@@ -64,6 +64,11 @@ type Raise struct {
 	Levels       []features.Level
 	ValidateOnly bool
 	Warn         func(string) // is called if the step to a dynamic quorum needs another warning than the view shows
+	// OnStore, if set, is called when the cluster has got the brokers' min.insync.replicas, before the levels are sent.
+	// With ValidateOnly, the cluster has only validated the value.
+	OnStore func(minISR int)
+
+	hasStored bool // the request for that value is done
 }
 
 // Run sends the upgrade, and waits if the leader has not heard from each voter yet. v is from ViewBeforeUpgrade or
@@ -71,13 +76,12 @@ type Raise struct {
 func (r Raise) Run(ctx context.Context, c *Cluster, v *health.View) Outcome {
 	hasWaited := false
 	send := func() Outcome {
-		// After a wait, another controller may lead, and its file has another min.insync.replicas.
+		// During a wait, a broker may have returned, and the brokers or the cluster may have got another value.
 		if i := slices.IndexFunc(r.Levels, v.EnablesELR); i >= 0 && hasWaited {
-			current, err := c.Features().ViewBeforeUpgrade(ctx, r.Levels[i:i+1], v.Request)
+			current, err := c.Features().renewView(ctx, v, r.Levels[i])
 			if err != nil {
 				return Outcome{Err: err}
 			}
-			current.Step = v.Step
 			v = current
 		}
 		hasWaited = true
@@ -107,7 +111,12 @@ func (r Raise) newRelease(v *health.View) features.MetadataVersion {
 func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome) {
 	for i, l := range r.Levels {
 		if why := v.Obstacle(l); why != "" {
-			return r.sendWithout(ctx, f, v, i, why)
+			return r.holdBack(ctx, f, v, i, why)
+		}
+	}
+	if i := slices.IndexFunc(r.Levels, v.EnablesELR); i >= 0 && !r.hasStored {
+		if v.MinISRToStore() != health.NotSet || v.HasNodeWithoutELR() {
+			return r.sendWithELR(ctx, f, v, i)
 		}
 	}
 	i := slices.IndexFunc(r.Levels, v.MakesDynamic)
@@ -125,7 +134,7 @@ func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome)
 			return Outcome{Err: err}
 		}
 		if why != "" {
-			return r.sendWithout(ctx, f, v, i, why)
+			return r.holdBack(ctx, f, v, i, why)
 		}
 		if warning := v.StepWarning(current, r.Levels[i]); warning != v.StepWarning(v.Step, r.Levels[i]) {
 			r.Warn(warning)
@@ -142,15 +151,19 @@ func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome)
 	return o
 }
 
-// sendWithout sends all levels but the one with the index i, and refuses that one for a reason.
-func (r Raise) sendWithout(ctx context.Context, f Features, v *health.View, i int, why string) (o Outcome) {
-	held := heldBackError{r.Levels[i].Name, why}
+// holdBack is sendWithout for an obstacle.
+func (r Raise) holdBack(ctx context.Context, f Features, v *health.View, i int, why string) Outcome {
+	return r.sendWithout(ctx, f, v, i, heldBackError{r.Levels[i].Name, why})
+}
+
+// sendWithout sends all levels but the one with the index i, whose result is the refusal.
+func (r Raise) sendWithout(ctx context.Context, f Features, v *health.View, i int, refusal error) (o Outcome) {
 	r.Levels = slices.Concat(r.Levels[:i], r.Levels[i+1:])
 	if len(r.Levels) > 0 {
 		o = r.send(ctx, f, v)
 	}
 	if o.Err == nil {
-		o.Refused = slices.Insert(o.Refused, i, error(held))
+		o.Refused = slices.Insert(o.Refused, i, refusal)
 	}
 	return o
 }
@@ -201,11 +214,14 @@ func (f Features) votersAfterUpgrade(ctx context.Context) (q *health.Quorum, err
 // heldBackError is the reason why a feature stays at its level, with the way out.
 type heldBackError struct{ feature, why string }
 
+// Error has only the first line, because each level has one line in the output.
 func (e heldBackError) Error() string {
+	reason, _, _ := strings.Cut(e.why, "\n")
+	reason = strings.TrimSuffix(reason, ".")
 	if e.feature == features.KRaftVersionName {
-		return "The quorum stays static: " + e.why + "."
+		return "The quorum stays static: " + reason + "."
 	}
-	return "The feature stays disabled: " + e.why // it ends with a command
+	return "The feature stays disabled: " + reason + "."
 }
 
 // HeldBack returns the reason for a refusal of Raise that concerns only its own level, such as a View.Obstacle. For any

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"kstorage/features"
@@ -22,16 +23,25 @@ func (r Raise) RegisterControllers(ctx context.Context, c *Cluster, v *health.Vi
 	}
 	validation := Raise{Levels: r.Levels, ValidateOnly: true, Warn: r.Warn}
 	o := validation.Run(ctx, c, v)
-	o.Refused = slices.DeleteFunc(o.Refused, func(refusal error) bool {
-		return v.Request == health.WithRelease && HeldBack(refusal) != ""
-	})
-	if o.Err == nil && cmp.Or(o.Refused...) == nil {
-		o = c.Features().update(ctx, []features.Level{health.ControllerRegistration}, Upgrade, false)
-	}
 	if o.Err != nil {
 		return o, false
 	}
-	if refusal := cmp.Or(o.Refused...); refusal != nil {
+	stopsUpgrade := func(refusal error) bool {
+		isLeftOut := v.Request == health.WithRelease && HeldBack(refusal) != ""
+		return refusal != nil && !isLeftOut
+	}
+	if i := slices.IndexFunc(o.Refused, stopsUpgrade); i >= 0 {
+		unsent := sentence(fmt.Sprintf("It was not sent, because %v is refused.", r.Levels[i]))
+		for j, refusal := range o.Refused {
+			o.Refused[j] = cmp.Or(refusal, error(unsent))
+		}
+		return o, false
+	}
+	o = c.Features().update(ctx, []features.Level{health.ControllerRegistration}, Upgrade, false)
+	if o.Err != nil {
+		return o, false
+	}
+	if refusal := o.Refused[0]; refusal != nil {
 		o.Refused = slices.Repeat([]error{refusal}, len(r.Levels))
 		return o, false
 	}

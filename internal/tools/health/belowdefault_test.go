@@ -27,7 +27,7 @@ func TestNewClusterGetsNoRemark(t *testing.T) {
 			v := upgradable()
 			at(v, formatted.String())
 			allRun(v, running.String())
-			v.Node(1).File = fileWith(1) // a warning then names eligible leader replicas, and needs no remark beside it
+			v.Node(5).File = fileWith(1) // a warning then names eligible leader replicas, and needs no remark beside it
 			if p := acceptedPlan(v); p.Remark != "" {
 				t.Errorf("formatted for %v, running %v: %q", formatted, running, p.Remark)
 			}

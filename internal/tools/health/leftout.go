@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"kstorage/features"
+	"kstorage/internal/base/shell"
 )
 
 // UpgradeRequest says how the user has asked for the levels of an upgrade.
@@ -13,14 +14,15 @@ type UpgradeRequest int
 const (
 	// WithRelease is --release-version or --latest. A level is left out unless it is known to be safe.
 	WithRelease UpgradeRequest = iota
-	// ByName is --feature. A level is refused only for what the command sees to be at stake.
+	// ByName is --feature. kraft.version is refused only for what the command sees to be at stake. Eligible leader
+	// replicas may also replace the value of a broker by the one that the operator has given the cluster.
 	ByName
 )
 
 // LeftOut is a level of a release that an upgrade does not raise.
 type LeftOut struct {
 	features.Level
-	Reason string `json:"reason"` // with the way out
+	Reason string `json:"reason"` // one line, which further lines with the way out may follow
 }
 
 // Warning returns the text for stderr.
@@ -36,6 +38,15 @@ func (v *View) Obstacle(l features.Level) string {
 		return v.stepObstacle()
 	}
 	return ""
+}
+
+// advice continues an obstacle with a way out. Each command has its own line, so that it is easy to copy.
+func advice(instruction string, commands ...shell.Command) string {
+	text := "\n" + instruction + ":"
+	for _, c := range commands {
+		text += fmt.Sprintf("\n  %v", c)
+	}
+	return text
 }
 
 // safeLevels separates the levels without an Obstacle from the others.

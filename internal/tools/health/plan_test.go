@@ -93,7 +93,7 @@ func TestLatest(t *testing.T) {
 		"no controller can register": {func(v *View) {
 			throughBroker(v)
 			at(v, "3.6")
-		}, safe, ""},
+		}, all, ""},
 		"an address is another cluster": {addOtherCluster, "[]", notOneCluster},
 		"a controller that is no voter is old": {func(v *View) {
 			v.Node(7).Controller = evidence.Yes()
@@ -123,9 +123,10 @@ func TestLatest(t *testing.T) {
 			at(v, "4.4", metadataLevel(features.LatestKafka+7))
 			v.Node(1).Newest = evidence.Of(features.LatestKafka + 7)
 		}, "[]", "go beyond Kafka " + features.NewestRelease().String()},
-		"the controller has the default minimum": {func(v *View) { v.Node(1).File = fileWith(1) }, safe,
-			"brokers 4,5 falls from 2 to 1"},
-		"the controller's minimum is not seen": {throughBroker, safe, "--add-config min.insync.replicas=2, then run"},
+		"the controller has the default minimum": {func(v *View) { v.Node(1).File = fileWith(1) }, all, ""},
+		"the controller's minimum is not seen":   {throughBroker, all, ""},
+		"the brokers disagree": {func(v *View) { v.Node(5).File = fileWith(1) }, safe,
+			"their values range from 1 to 2"},
 		"no broker has a minimum": {func(v *View) {
 			throughBroker(v)
 			v.Node(4).File = fileWith(1)
@@ -146,7 +147,7 @@ func TestLatest(t *testing.T) {
 		"a broker's own value is deleted": {func(v *View) {
 			v.DefaultMinISR = evidence.Of(2)
 			v.Node(5).DynamicMinISR = evidence.Of(3)
-		}, safe, "broker 5 falls from 3 to 2"},
+		}, safe, "of broker 5 by the cluster's value, 2"},
 	} {
 		v := upgradable()
 		test.change(v)
@@ -193,13 +194,14 @@ func TestClaimMayBeUnstable(t *testing.T) {
 
 func TestConsequences(t *testing.T) {
 	for want, level := range map[string]features.Level{
-		"may weaken acks=all": {Name: metadata.EligibleReplicasFeature, Level: 1},
-		"may be one-way":      metadataLevel(features.LatestKafka + 7),
+		"by the cluster's value": {Name: metadata.EligibleReplicasFeature, Level: 1},
+		"may be one-way":         metadataLevel(features.LatestKafka + 7),
 	} {
 		v := upgradable()
 		v.Levels = []features.Level{metadataLevel(features.LatestKafka)}
 		v.Request = ByName
-		v.Node(5).File = unreadFile
+		v.DefaultMinISR = evidence.Of(2)
+		v.Node(5).DynamicMinISR = evidence.Of(3)
 		if got := Consequences(v, []features.Level{level}); len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("%v: %q, want %q", level, got, want)
 		}

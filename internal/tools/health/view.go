@@ -62,6 +62,10 @@ type View struct {
 	Step DynamicStep
 	// DefaultMinISR is the dynamic min.insync.replicas for all brokers, or NotSet.
 	DefaultMinISR evidence.Value[int]
+	// ConfigsDenied is set if the user lacks the permission to read a min.insync.replicas that the view needs.
+	ConfigsDenied bool
+	// StoreRefusal is set if the cluster has refused to validate MinISRToStore.
+	StoreRefusal *StoreRefusal
 	// Partitions is known if the client has seen all partitions. The iterator may reuse the Partition that it yields.
 	Partitions evidence.Value[iter.Seq[*Partition]]
 	// Offline has the partitions without a leader, with their logs, if the survey has asked for them.
