@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -55,4 +56,66 @@ func TestKafkaAsAnotherUser(t *testing.T) {
 			runServer(t, n, cmd).wait(t, `Kafka Server started`)
 		})
 	}
+}
+
+// An operator formats with sudo, and Kafka 4.1 runs as its own user.
+func TestKafkaAfterRootHasFormatted(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root, to act as other users")
+	}
+	t.Parallel()
+	const kafkaUser, otherUser = 1001, 1002
+	version := kafkajars.Patch("4.1")
+	kafka, _ := releaseOf(t, version)
+	n := newNode(t, t.TempDir(), 1, "controller", []string{"d1"})
+	n.write(t, bootstrapServers(n))
+	server := kafka.serverCommand(t, n)
+	copyJavaFiles(t, server, filepath.Join(n.dir(), "java"))
+	runInShell(t, fmt.Sprintf("cd %q && chmod -R a+rX . && chmod a+rX .. ../.. && install -d -o %d -m 755 d1",
+		n.dir(), kafkaUser))
+
+	format := exec.Command(lab.kstorage, slices.Concat([]string{"format", "--config", n.config, "--standalone",
+		"--cluster-id", clusterID, "--kafka-version", version}, scram)...)
+	if out, err := format.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+
+	for file, isSecret := range map[string]bool{"meta.properties": false, "bootstrap.checkpoint": true} {
+		out, err := asUser(otherUser, exec.Command("cat", filepath.Join(n.metadata, file))).CombinedOutput()
+		if isDenied := err != nil; isDenied != isSecret {
+			t.Errorf("another user reads %s: %v: %q", file, err, out)
+		}
+	}
+	server.Dir = n.dir()
+	runServer(t, n, asUser(kafkaUser, server)).wait(t, `Kafka Server started`)
+}
+
+func asUser(id uint32, cmd *exec.Cmd) *exec.Cmd {
+	user := fmt.Sprint(id)
+	as := exec.Command("setpriv", slices.Concat(
+		[]string{"--reuid", user, "--regid", user, "--clear-groups", "--pdeathsig", "keep", cmd.Path}, cmd.Args[1:])...)
+	as.Dir, as.Env = cmd.Dir, cmd.Env
+	return as
+}
+
+// copyJavaFiles lets a JVM use copies of its class path and its log configuration, because only root may reach the
+// originals.
+func copyJavaFiles(t *testing.T, java *exec.Cmd, dir string) {
+	t.Helper()
+	const logOption = "-Dlog4j2.configurationFile="
+	copyOf := func(path string) string {
+		runInShell(t, fmt.Sprintf("mkdir -p %[1]q && cp -RL %[2]q %[1]q", dir, path))
+		return filepath.Join(dir, filepath.Base(path))
+	}
+	for i, arg := range java.Args {
+		if config, isLogOption := strings.CutPrefix(arg, logOption); isLogOption {
+			java.Args[i] = logOption + copyOf(config)
+		}
+	}
+	classPath := slices.Index(java.Args, "-cp") + 1
+	var copies []string
+	for _, entry := range filepath.SplitList(java.Args[classPath]) {
+		copies = append(copies, copyOf(entry))
+	}
+	java.Args[classPath] = strings.Join(copies, string(filepath.ListSeparator))
 }

@@ -22,13 +22,12 @@ func (s *session) formatConfig(o *formatOptions, found *installed.Kafka) (config
 		s.WarnAll(conf.Warnings)
 		return in, conf, nil
 	}
-	server := installed.ReleaseOfSettings(o.kafkaVersion.Value, found)
-	if server != nil && !o.auto.On {
-		if err := conf.CheckTypes(server); err != nil {
+	if !o.auto.On {
+		if err := installed.CheckTypes(conf, o.kafkaVersion.Value, found); err != nil {
 			return in, nil, err
 		}
 	}
 	s.WarnAll(conf.Warnings)
-	s.WarnAll(conf.FormerTypeWarnings(server))
+	s.WarnAll(conf.FormerTypeWarnings(installed.ReleaseOfSettings(o.kafkaVersion.Value, found)))
 	return in, conf, nil
 }

@@ -16,11 +16,13 @@ import (
 // a list, or a choice. Unlike the ranges, the types rarely change, so the tools can judge them for any known release.
 
 // CheckTypes reports the values that a server of the release refuses for their type. Parse only warns of them if its
-// Input is lenient. Errors are *problem.Problem, joined.
-func (c *Config) CheckTypes(server *features.Release) error {
+// Input is lenient. A value passes if one of the other releases, which may be the server too, accepts it. Errors are
+// *problem.Problem, joined.
+func (c *Config) CheckTypes(server *features.Release, others ...*features.Release) error {
 	l := &loader{Config: c}
 	for _, p := range c.properties {
-		if bad := c.wrongType(p, server); bad != nil {
+		accepts := func(other *features.Release) bool { return c.wrongType(p, other) == nil }
+		if bad := c.wrongType(p, server); bad != nil && !slices.ContainsFunc(others, accepts) {
 			l.report(p.Key, &bad.Problem)
 		}
 	}

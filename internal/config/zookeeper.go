@@ -58,11 +58,15 @@ func (l *loader) refuseZooKeeperBroker() error {
 // MigratesFromZooKeeper reports whether Kafka 3.9 would run this node as a controller that waits for the metadata of
 // ZooKeeper. A value that only Java can resolve may say so, and therefore counts.
 func (c *Config) MigratesFromZooKeeper() bool {
-	enable, _, _ := c.Plugin(migrationKey)
 	address, _, _ := c.Plugin(zooKeeperKey)
-	isEnabled := strings.EqualFold(enable, "true") || c.Unknown(migrationKey) != ""
 	hasAddress := address != "" || c.Unknown(zooKeeperKey) != ""
-	return c.IsController && isEnabled && hasAddress
+	return c.IsController && c.EnablesMigration() && hasAddress
+}
+
+// EnablesMigration reports whether zookeeper.metadata.migration.enable is true, or has a value that only Java resolves.
+func (c *Config) EnablesMigration() bool {
+	enable, _, _ := c.Plugin(migrationKey)
+	return strings.EqualFold(enable, "true") || c.Unknown(migrationKey) != ""
 }
 
 // RefuseNewCluster returns why a controller that migrates from ZooKeeper must not begin a cluster, or nil for any other

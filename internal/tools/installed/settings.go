@@ -1,6 +1,9 @@
 package installed
 
-import "kstorage/features"
+import (
+	"kstorage/features"
+	"kstorage/internal/config"
+)
 
 // HasOtherSettings reports whether the server is known to be of a release whose rules package config lacks: one before
 // that of features.Baseline, or an unknown one. kafkaVersion is the value of --kafka-version, or "". found may be nil.
@@ -27,4 +30,18 @@ func ReleaseOfSettings(kafkaVersion string, found *Kafka) *features.Release {
 		return nil
 	}
 	return found.Release
+}
+
+// CheckTypes reports the values with which the server of ReleaseOfSettings does not start. A guess may be left from an
+// earlier installation, so beside it a value passes if the newest release accepts it. The guess still decides the
+// files, because an old server cannot start on newer ones.
+func CheckTypes(conf *config.Config, kafkaVersion string, found *Kafka) error {
+	server := ReleaseOfSettings(kafkaVersion, found)
+	switch {
+	case server == nil:
+		return nil
+	case kafkaVersion == "" && found.Guess() != nil:
+		return conf.CheckTypes(server, features.NewestRelease())
+	}
+	return conf.CheckTypes(server)
 }
