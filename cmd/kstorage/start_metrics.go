@@ -75,7 +75,7 @@ func (o *metricsOptions) statusAccess(read textfile.RawReader) (*monitor.Access,
 		return nil, &problem.Problem{
 			What:  "cannot read the access settings for the metrics",
 			Where: o.metricsConfig.From + " " + file + ": " + disk.Reason(err),
-			Fix:   "pass a properties file that this user can read",
+			Fix:   textfile.Fix(err, "pass a properties file that this user can read"),
 		}
 	}
 	return monitor.ParseAccess(file, string(text), address)

@@ -28,14 +28,14 @@ func (p *parser) expand(args, open []string) ([]string, *problem.Problem) {
 		b, err := textfile.Read(name)
 		if err != nil {
 			e := Usage("cannot read the argument file %s: %s", p.out.Shown(name), disk.Reason(err))
-			e.Fix = "an argument @FILE stands for the lines of FILE; if it is a value, write --option=@value"
+			e.Fix = textfile.Fix(err,
+				"an argument @FILE stands for the lines of FILE; if it is a value, write --option=@value")
 			return args, e
 		}
 		if len(b) == 0 {
 			continue
 		}
-		// Files that were joined have a byte order mark on a later line.
-		text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\uFEFF", "").Replace(string(b))
+		text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(b))
 		lines := strings.SplitN(strings.TrimSuffix(text, "\n"), "\n", maxFileLines+1)
 		p.lines += len(lines)
 		if p.lines > maxFileLines {

@@ -3,7 +3,7 @@ package config
 import (
 	"testing"
 
-	"kstorage/internal/config/javaprops"
+	"kstorage/internal/base/textfile"
 )
 
 func TestWrongEncodingHasAFix(t *testing.T) {
@@ -17,7 +17,7 @@ func TestWrongEncodingHasAFix(t *testing.T) {
 		if len(found) != 1 {
 			t.Fatalf("%q: got %v, want one problem", content, err)
 		}
-		if p := found[0]; p.Where != want || p.Fix != javaprops.FixKey {
+		if p := found[0]; p.Where != want || p.Fix != textfile.FixEncoding {
 			t.Errorf("%q: got %#v, want %q with the advice as its fix", content, p, want)
 		}
 	}

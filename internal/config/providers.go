@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -9,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/textfile"
@@ -217,12 +215,8 @@ func readProperties(file string) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", file, disk.Reason(err))
 	}
-	b, encoding := textfile.Decode(raw)
-	if !utf8.Valid(b) {
-		return nil, fmt.Errorf("%s is not UTF-8", file)
-	}
-	lines, err := javaprops.ParseText(string(b))
-	if err := cmp.Or(err, javaprops.CheckKeys(b, lines, encoding)); err != nil {
+	lines, err := javaprops.ParseTextFile(raw)
+	if err != nil {
 		return nil, fmt.Errorf("%s %w", file, err)
 	}
 	values := map[string]string{}

@@ -78,7 +78,8 @@ func readJAASFile(get Lookup, sections ...string) (modules []loginModule, where 
 	}
 	text, err := textfile.Read(path)
 	if err != nil {
-		return fail("cannot read the JAAS file: "+disk.Reason(err), disk.FixRead(err, "correct the path in "+file.variable))
+		fix := disk.FixRead(err, "correct the path in "+file.variable)
+		return fail("cannot read the JAAS file: "+disk.Reason(err), textfile.Fix(err, fix))
 	}
 	form := "write " + sections[len(sections)-1] + ` { MODULE required NAME="VALUE"; };`
 	all, err := parseJAASFile(string(text))

@@ -159,7 +159,7 @@ func (r *oauthReader) assertions() oauth.Source {
 	if path, where := r.file(templateKey); path != "" {
 		t, err := readTemplate(path)
 		if err != nil {
-			r.fail("cannot read "+templateKey+": "+disk.Reason(err), path+" ("+where+")", "")
+			r.fail("cannot read "+templateKey+": "+disk.Reason(err), path+" ("+where+")", textfile.Fix(err, ""))
 		}
 		a.Header = t.Header
 		maps.Copy(a.Payload, t.Payload)
@@ -209,7 +209,7 @@ func (r *oauthReader) assertionKey() crypto.PrivateKey {
 
 // readPrivateKey reads a key in PKCS#8. Kafka also accepts it without the first and the last line of PEM.
 func readPrivateKey(path, passphrase string) (crypto.PrivateKey, error) {
-	data, err := readStore(path)
+	data, err := readPEM(path)
 	if err != nil {
 		return nil, err
 	}

@@ -1,50 +1,79 @@
 package javaprops
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/textfile"
 )
 
-// FixKey is the advice for a KeyError.
-const FixKey = "save the file as UTF-8 without a byte order mark, and then retype or remove that line"
-
-// KeyError reports a key that no setting can have. It does not quote the line, which may have a password.
+// KeyError reports a line that no setting can have. It does not quote the line, which may have a password.
 type KeyError struct {
 	Line int
 }
 
-func (e *KeyError) Error() string { return fmt.Sprintf("line %d: %s; %s", e.Line, e.Reason(), FixKey) }
+func (e *KeyError) Error() string {
+	return fmt.Sprintf("line %d: %s; %s", e.Line, e.Reason(), textfile.FixEncoding)
+}
 
 // Reason returns the text of the error without the line and the advice.
 func (*KeyError) Reason() string { return "the line has characters that no setting can have" }
 
-// ParseFile is Parse for the bytes of a file that an operator has saved. It follows a byte order mark, and also returns
-// the errors of CheckKeys.
+// ParseFile is Parse for the bytes of a file that an operator has saved. It follows a byte order mark at the start.
+//
+// It returns a *KeyError for a line in another encoding, and for a key with an invisible character. Such a setting
+// would pass for one of a plugin, and have no effect. That includes a later byte order mark: Kafka reads the same file,
+// and would lose the setting. Other unknown keys pass, as in Kafka.
 func ParseFile(raw []byte) ([]Property, textfile.Encoding, error) {
-	text, encoding := textfile.Decode(raw)
-	lines, err := Parse(text)
+	text, encoding, err := decodeFile(raw)
 	if err != nil {
 		return nil, encoding, err
 	}
-	return lines, encoding, CheckKeys(text, lines, encoding)
+	lines, err := Parse(text)
+	return lines, encoding, cmp.Or(err, checkKeys(lines, encoding))
 }
 
-// CheckKeys returns a *KeyError for the first setting that is in another encoding than its file, or has an invisible
-// character. Such a setting would pass for one of a plugin, and have no effect. Other unknown keys pass, as in Kafka.
-func CheckKeys(text []byte, lines []Property, encoding textfile.Encoding) error {
+// ParseTextFile is ParseFile for a file that Kafka reads as UTF-8.
+func ParseTextFile(raw []byte) ([]Property, error) {
+	text, encoding, err := decodeFile(raw)
+	if err != nil {
+		return nil, err
+	}
+	if !utf8.Valid(text) {
+		return nil, errors.New("is not UTF-8")
+	}
+	lines, err := ParseText(string(text))
+	return lines, cmp.Or(err, checkKeys(lines, encoding))
+}
+
+// ParseStoredFile is ParseFile for a file that Java has written. Java does not escape a NUL, so only a NUL in the key
+// or around the equals sign of a setting counts as another encoding.
+func ParseStoredFile(raw []byte) ([]Property, textfile.Encoding, error) {
+	text, encoding, _ := textfile.Decode(raw)
+	lines, err := Parse(text)
+	return lines, encoding, cmp.Or(err, checkKeys(lines, encoding))
+}
+
+func decodeFile(raw []byte) ([]byte, textfile.Encoding, error) {
+	text, encoding, err := textfile.Decode(raw)
+	if mixed, isMixed := errors.AsType[*textfile.MixedError](err); isMixed {
+		return nil, encoding, &KeyError{Line: mixed.Line}
+	}
+	return text, encoding, err
+}
+
+func checkKeys(lines []Property, encoding textfile.Encoding) error {
 	for _, p := range lines {
-		// In UTF-16, each pair of ASCII bytes is one character beyond ASCII.
+		// A few bytes of ASCII amid UTF-16 pass for text, and become the start of the next key.
 		isMispaired := encoding == textfile.UTF16 && strings.ContainsFunc(p.Key, isBeyondASCII)
 		if isMispaired || isGarbled(p) {
 			return &KeyError{Line: p.Line}
 		}
-	}
-	if line := textfile.AppendedLine(text, encoding); line > 0 {
-		return &KeyError{Line: line}
 	}
 	return nil
 }

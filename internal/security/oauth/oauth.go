@@ -40,7 +40,7 @@ func File(what, path string) Source {
 		if err != nil {
 			return "", &issuer.Error{
 				What: fmt.Sprintf("cannot read the %s %s: %s", what, path, disk.Reason(err)),
-				Fix:  "name a file that this user may read",
+				Fix:  textfile.Fix(err, "name a file that this user may read"),
 			}
 		}
 		token := strings.TrimSpace(string(text))

@@ -249,7 +249,7 @@ func runNode(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	var env []string
 	for _, variable := range []string{
-		"HOME", "PATH", "TMPDIR", "TZ", "GORACE", PowerDropped,
+		"HOME", "PATH", "TMPDIR", "TZ", "GORACE", PowerDropped, "KAFKA_OPTS",
 		"KSTORAGE_CONFIG", "KSTORAGE_EARLY_FENCING", "KSTORAGE_NO_EARLY_FENCING",
 	} {
 		env = append(env, variable+"="+ts.Getenv(variable))
