@@ -1,7 +1,9 @@
 package security
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -25,14 +27,19 @@ func checkTLSProperties(get Lookup, w *warnings) {
 		if !restrictsTLS(name, properties[name].value, suites) {
 			continue
 		}
-		instead := "restrict TLS with ssl.enabled.protocols and ssl.cipher.suites"
+		instead := restrictInstead
 		if name == revocationProperty {
 			instead = "replace the CA of the revoked certificates"
 		}
 		w.addUnenforced("-D"+name+" has no effect on kstorage, which would accept connections that Kafka refuses",
 			properties[name].variable, "use Apache Kafka, or remove the option and "+instead)
 	}
+	if file, isSet := properties[securityFileProperty]; isSet {
+		checkSecurityFile(file, suites, w)
+	}
 }
+
+const restrictInstead = "restrict TLS with ssl.enabled.protocols and ssl.cipher.suites"
 
 const revocationProperty = "com.sun.net.ssl.checkRevocation"
 
@@ -52,27 +59,56 @@ func restrictsTLS(name, value, suites string) bool {
 		"jdk.tls.server.maxInboundCertificateChainLength":
 		length, err := strconv.Atoi(value)
 		return err == nil && length < 8 // the lowest of Java's defaults
-	case "java.security.properties":
-		return disablesAlgorithms(strings.TrimPrefix(strings.TrimPrefix(value, "="), "file:"), suites)
 	}
 	return false
 }
 
-// disablesAlgorithms reports whether a file of security properties disables something that kstorage would use. Many
-// such files are copies of the JDK's own, or only tune the cache of host names.
-func disablesAlgorithms(path, suites string) bool {
-	unused := `|SSLv3|TLSv1|TLSv1\.1|DTLSv1\.0|RC4|DES|3DES_EDE_CBC|anon|NULL|ECDH|MD[25]\w*|` +
-		`(DH|DiffieHellman|DSA)( .*)?|SHA1 (jdkCA|usage) .*|\w+_sha1 usage HandshakeSignature|` +
-		`EC keySize < 224|RSA keySize < 1024|include jdk\.disabled\.namedCurves`
-	if !strings.Contains(suites, "TLS_RSA_") { // Go's defaults have no such suite
-		unused += `|TLS_RSA_.*`
+const securityFileProperty = "java.security.properties"
+
+// checkSecurityFile warns of a file of security properties that may disable something that kstorage uses. Many such
+// files are copies of the JDK's own, or only tune the cache of host names.
+func checkSecurityFile(file systemProperty, suites string, w *warnings) {
+	path := strings.TrimPrefix(strings.TrimPrefix(file.value, "="), "file:")
+	raw, err := textfile.ReadRaw(path)
+	if err != nil {
+		return // Java ignores a file that it cannot read
 	}
-	isUnused := regexp.MustCompile(`^\s*(` + unused + `)\s*$`).MatchString
-	isUsed := func(entry string) bool { return !isUnused(entry) }
-	text, _ := textfile.Read(path) // Java ignores a file that it cannot read
-	lines, _ := javaprops.Parse(text)
-	return slices.ContainsFunc(lines, func(line javaprops.Property) bool {
-		disables := line.Key == "jdk.tls.disabledAlgorithms" || line.Key == "jdk.certpath.disabledAlgorithms"
-		return disables && slices.ContainsFunc(strings.Split(line.Value, ","), isUsed)
-	})
+	option := fmt.Sprintf("(-D%s in %s)", securityFileProperty, file.variable)
+	text, err := textfile.Text(raw)
+	lines, syntaxErr := javaprops.Parse(text)
+	if err := cmp.Or(err, syntaxErr); err != nil {
+		w.addUnenforced("cannot read the security properties: "+err.Error(), path+" "+option,
+			textfile.Fix(err, "correct the file"))
+		return
+	}
+	inEffect := map[string]javaprops.Property{}
+	for _, line := range lines {
+		inEffect[line.Key] = line
+	}
+	isUnused := unusedAlgorithms(suites).MatchString
+	for _, key := range []string{"jdk.tls.disabledAlgorithms", "jdk.certpath.disabledAlgorithms"} {
+		line := inEffect[key]
+		if used := slices.DeleteFunc(strings.Split(line.Value, ","), isUnused); len(used) > 0 {
+			what := fmt.Sprintf("%q in %s has no effect on kstorage, which may accept connections that Kafka refuses",
+				strings.TrimSpace(used[0]), key)
+			w.addUnenforced(what, fmt.Sprintf("%s line %d %s", path, line.Line, option),
+				"use Apache Kafka, or remove the option and "+restrictInstead)
+		}
+	}
+}
+
+// unusedAlgorithms matches the entries of a list of disabled algorithms that kstorage never uses. An unknown entry does
+// not match, because its name need not show what it disables: HmacSHA1 disables suites that kstorage offers.
+func unusedAlgorithms(suites string) *regexp.Regexp {
+	unused := []string{
+		``, `SSLv2(Hello)?`, `SSLv3`, `TLSv1`, `TLSv1\.1`, `DTLSv1\.0`,
+		// A cipher or a key exchange, alone or in the name of a suite. ECDH does not include ECDHE.
+		`(\w+_)?(RC[24]|3?DES(40|ede)?|DHE?|ECDH|DSS|KRB5|EXPORT|anon|NULL)(_[\w*]+)?`,
+		`MD[25]\w*`, `(DH|DiffieHellman|DSA)( .*)?`, `SHA1 (jdkCA|usage) .*`, `\w+_sha1 usage HandshakeSignature`,
+		`EC keySize < 224`, `RSA keySize < 1024`, `include jdk\.disabled\.namedCurves`,
+	}
+	if !strings.Contains(suites, "TLS_RSA_") { // Go's defaults have no such suite
+		unused = append(unused, `TLS_RSA_.*`)
+	}
+	return regexp.MustCompile(`(?i)^\s*(` + strings.Join(unused, "|") + `)\s*$`)
 }

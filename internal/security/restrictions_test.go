@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -24,6 +25,7 @@ func TestRestrictingProperties(t *testing.T) {
 		}
 		return `JDK_JAVA_OPTIONS="-Djava.security.properties==` + path + `"`
 	}
+	const disabled = "jdk.tls.disabledAlgorithms="
 	const suites = "KAFKA_OPTS=-Djdk.tls.server.cipherSuites=TLS_AES_256_GCM_SHA384"
 	for _, test := range []struct {
 		lines     []string
@@ -43,6 +45,19 @@ func TestRestrictingProperties(t *testing.T) {
 		{[]string{file("networkaddress.cache.ttl=30")}, false},
 		{[]string{file("jdk.tls.disabledAlgorithms=SSLv3, TLSv1.1, RC4, \\\n DH keySize < 2048")}, false},
 		{[]string{file(ofJava25)}, false},
+		{[]string{file(strings.Replace(ofJava25, "SSLv3, TLSv1,", "sslv3, TLSV1,", 1))}, false},
+		{[]string{file(disabled + "SSLv2Hello")}, false},
+		{[]string{file(disabled + "RC4_40, RC4_128, DES40_CBC")}, false},
+		{[]string{file(disabled + "DESede")}, false},
+		{[]string{file(disabled + "TLS_DHE_RSA_WITH_AES_128_GCM_SHA256, DHE, DHE_DSS, TLS_DHE_*")}, false},
+		{[]string{file(disabled + "TLS_ECDH_RSA_WITH_AES_128_CBC_SHA, DH_anon, RSA_EXPORT")}, false},
+		{[]string{file(disabled + "TLSv1.2\n" + disabled + "SSLv3")}, false},
+		{[]string{file(disabled + "SSLv3\n" + disabled + "tlsv1.2")}, true},
+		{[]string{file(disabled + "DESede, HmacSHA1")}, true},
+		{[]string{file(disabled + "ECDHE")}, true},
+		{[]string{file(disabled + "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA")}, true},
+		{[]string{file(disabled + "SSLv3\n# a\x00b")}, true},
+		{[]string{file(disabled + "TLSv1.2\na=\\u")}, true},
 		{[]string{file(ofJava25), "ssl.cipher.suites=TLS_RSA_WITH_AES_256_GCM_SHA384"}, true},
 		{[]string{file("jdk.tls.disabledAlgorithms=SSLv3, TLSv1.2")}, true},
 		{[]string{file("jdk.certpath.disabledAlgorithms=MD2, RSA keySize < 3072")}, true},
