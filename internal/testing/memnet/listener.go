@@ -50,8 +50,15 @@ func (l *Listener) Close() error {
 }
 
 // Dial is a wire.DialFunc that connects to l, whatever the address.
-func (l *Listener) Dial(ctx context.Context, _ string) (net.Conn, error) {
+func (l *Listener) Dial(ctx context.Context, _ string) (net.Conn, error) { return l.DialFrom(ctx, "") }
+
+// DialFrom connects to l from an IP address. With "", the ends have the addresses of net.Pipe.
+func (l *Listener) DialFrom(ctx context.Context, ip string) (net.Conn, error) {
 	clientEnd, serverEnd := net.Pipe()
+	if ip != "" {
+		source := &net.TCPAddr{IP: net.ParseIP(ip), Port: 1}
+		clientEnd, serverEnd = addressed{clientEnd, source, l.address}, addressed{serverEnd, l.address, source}
+	}
 	server := l.newConn(serverEnd, clientEnd)
 	if err := l.Deliver(ctx, server); err != nil {
 		server.Close()
@@ -59,6 +66,15 @@ func (l *Listener) Dial(ctx context.Context, _ string) (net.Conn, error) {
 	}
 	return l.newConn(clientEnd, serverEnd), nil
 }
+
+// addressed is an end of a pipe with IP addresses.
+type addressed struct {
+	net.Conn
+	local, remote net.Addr
+}
+
+func (a addressed) LocalAddr() net.Addr  { return a.local }
+func (a addressed) RemoteAddr() net.Addr { return a.remote }
 
 // Deliver makes Accept return the server's end of a connection that the test has made itself.
 func (l *Listener) Deliver(ctx context.Context, server net.Conn) error {

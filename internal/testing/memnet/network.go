@@ -43,13 +43,18 @@ func (n *Network) Listen(address string) (net.Listener, error) {
 
 // Dial is a wire.DialFunc. An address without a listener refuses the connection.
 func (n *Network) Dial(ctx context.Context, address string) (net.Conn, error) {
+	return n.DialFrom(ctx, "", address)
+}
+
+// DialFrom is Dial for a client with an IP address. Both ends then have the addresses that a TCP connection would have.
+func (n *Network) DialFrom(ctx context.Context, ip, address string) (net.Conn, error) {
 	n.mu.Lock()
 	l := n.listeners[address]
 	n.mu.Unlock()
 	if l == nil {
 		return nil, errRefused
 	}
-	return l.Dial(ctx, address)
+	return l.DialFrom(ctx, ip)
 }
 
 // HTTPClient returns a client that opens a connection in the network for each request.
