@@ -45,6 +45,7 @@ type connection struct {
 	raw           net.Conn        // the socket beneath net
 	ctx           context.Context // is cancelled when the connection or the server is closed
 	cancel        context.CancelFunc
+	isExempt      bool  // from dynamic limits: see Limits.Admit
 	usage         usage // guarded by server.limits.mu
 	session       session
 	authDeadline  time.Time // the session must be open by then

@@ -44,7 +44,8 @@
 // Unknown tagged fields are skipped. Unlike Kafka: an Envelope above the limit gets an error response.
 //
 // Any client may connect, so Limits bounds the connections and the memory of clients, and protects those of peers.
-// Large responses wait for their turn (large.go).
+// Dynamic limits do not apply to voters, or to the node's own host (exempt.go). Large responses wait for their turn
+// (large.go).
 //
 // The bytes of a Fetch or FetchSnapshot response can be a Payload, which the connection reads while it sends it.
 // Payloads share the processors (turns.go) and the link (inflight.go).

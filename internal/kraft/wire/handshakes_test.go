@@ -100,7 +100,7 @@ func TestAdvancingHandshakesGiveWay(t *testing.T) {
 			l.setPending(c)
 			return victim != nil && victim != c
 		}
-		for range l.admission.Load().maxPending() + 1 {
+		for range maxHandshakes(l.ofFile.maxOpen()) + 1 {
 			if evicts("10.0.0.2") {
 				t.Fatal("a handshake is evicted in its grace")
 			}

@@ -52,15 +52,17 @@ const (
 // are closed, and large requests are refused. Payloads take turns, on half of the processors too. Large responses are
 // built one at a time: see Builder.
 type Limits struct {
+	ofFile    Admission // has the limits of NewLimits
 	admission atomic.Pointer[Admission]
+	reached   reachedAddresses
 	pacer     pacer // for Admission.Total
 
-	mu          sync.Mutex
-	open        int              // the sum of host.open, and of perIP
-	handshaking int              // how many of the open connections are in their handshake
-	perIP       map[string]int   // has no zeros
-	hosts       map[string]*host // by networkOf; each has an open connection
-	events      uint64           // a logical clock that counts the changes of priority
+	mu      sync.Mutex
+	all     tally             // all.open is the sum of host.open, and of perIP
+	limited tally             // the part of all that is not exempt
+	perIP   map[string]int    // has no zeros
+	hosts   map[hostKey]*host // each has an open connection
+	events  uint64            // a logical clock that counts the changes of priority
 
 	held           int       // the sum of usage.held
 	heldByRequests int       // the part of held that requests have
@@ -82,27 +84,33 @@ type Limits struct {
 func NewLimits(maxConnections, maxPerIP int) *Limits {
 	halfOfProcessors := max(1, runtime.GOMAXPROCS(0)/2)
 	l := &Limits{
-		perIP: map[string]int{}, hosts: map[string]*host{},
+		perIP: map[string]int{}, hosts: map[hostKey]*host{},
 		cpuSlots:  make(chan struct{}, halfOfProcessors),
 		buildSlot: make(chan struct{}, 1),
 		retrySlot: make(chan struct{}, 1),
 		roomSlot:  make(chan struct{}, 1),
 		turns:     turns{perQueue: halfOfProcessors, queues: map[queueKey]*turnQueue{}},
 	}
-	a := Admission{Total: Quota{Connections: maxConnections}}
+	l.ofFile = Admission{Total: Quota{Connections: maxConnections}}
 	if maxPerIP > 0 {
-		a.PerIP = map[string]int{AnyIP: maxPerIP}
+		l.ofFile.PerIP = map[string]int{AnyIP: maxPerIP}
 	}
-	l.Admit(a)
+	l.Admit(l.ofFile)
 	return l
 }
 
-// host has the connections of one client address, as networkOf defines it.
+// hostKey is a client address, as networkOf defines it. Its exempt connections count as a host of their own.
+type hostKey struct {
+	network  string
+	isExempt bool
+}
+
+// host has the connections of one client address.
 type host struct {
-	network string              // its key in Limits.hosts
-	open    int                 // the sum of count
-	count   [busy + 1]int       // by priority
-	rings   [busy + 1]ring.Ring // by priority, in the order of usage.since
+	hostKey
+	open  int                 // the sum of count
+	count [busy + 1]int       // by priority
+	rings [busy + 1]ring.Ring // by priority, in the order of usage.since
 
 	cpuSlot   chan struct{} // has a token while one of its TLS handshakes has or awaits a slot of Limits
 	retrySlot chan struct{} // has a token while one of its requests has or awaits Limits.retrySlot
@@ -144,31 +152,24 @@ func unlink(e *ring.Ring) { e.Prev().Unlink(1) }
 // nil. The caller must close it. The victim is c itself if c would evict a handshake that is advancing.
 func (l *Limits) add(c *connection, prio priority) (victim *connection, ok bool) {
 	ip := hostOf(c.net.RemoteAddr())
-	network := networkOf(ip)
-	a := l.admission.Load()
+	key := hostKey{networkOf(ip), c.isExempt}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.perIP[ip] >= a.limitOf(ip) {
+	if l.perIP[ip] >= l.perIPLimit(ip, c.isExempt) {
 		return nil, false
 	}
-	h := l.hosts[network]
+	h := l.hosts[key]
 	if h == nil {
-		h = &host{network: network, cpuSlot: make(chan struct{}, 1), retrySlot: make(chan struct{}, 1)}
-		l.hosts[network] = h
+		h = &host{hostKey: key, cpuSlot: make(chan struct{}, 1), retrySlot: make(chan struct{}, 1)}
+		l.hosts[key] = h
 	}
 	h.open++ // c counts when the victim is chosen
-	l.open++
 	l.perIP[ip]++
 	c.usage.ip, c.usage.host, c.usage.entry.Value, c.usage.transfer.Value = ip, h, c, c
 	c.usage.priority = prio
 	c.hostRetrySlot = h.retrySlot
 	l.addCount(&c.usage, 1)
-	switch {
-	case l.handshaking > a.maxPending():
-		victim = l.nextToEvict(pending)
-	case a.Total.Connections > 0 && l.open > a.Total.Connections:
-		victim = l.nextToEvict(idleAnonymous)
-	}
+	victim = l.victimFor(c)
 	l.requeue(&c.usage, prio)
 	if victim != nil {
 		if victim.usage.priority == advancing && victim.usage.host.excess() <= h.excess() {
@@ -179,10 +180,26 @@ func (l *Limits) add(c *connection, prio priority) (victim *connection, ok bool)
 	return victim, true
 }
 
-// nextToEvict returns the connection to evict among those with a priority of at least from.
-func (l *Limits) nextToEvict(from priority) (victim *connection) {
+// victimFor returns the connection that must make room for the new connection c, or nil.
+func (l *Limits) victimFor(c *connection) *connection {
+	current := l.admission.Load().maxOpen()
+	if from, exceeds := l.limited.excess(current); exceeds && !c.isExempt {
+		return l.nextToEvict(from, func(h *host) bool { return !h.isExempt })
+	}
+	if from, exceeds := l.all.excess(max(current, l.ofFile.maxOpen())); exceeds {
+		return l.nextToEvict(from, func(*host) bool { return true })
+	}
+	return nil
+}
+
+// nextToEvict returns the connection to evict among those of some hosts with a priority of at least from.
+func (l *Limits) nextToEvict(from priority, among func(*host) bool) (victim *connection) {
 	for _, h := range l.hosts {
-		if c := h.first(from); c != nil && (victim == nil || c.usage.evictedBefore(&victim.usage)) {
+		c := h.first(from)
+		if c == nil || !among(h) {
+			continue
+		}
+		if victim == nil || c.usage.evictedBefore(&victim.usage) {
 			victim = c
 		}
 	}
@@ -227,8 +244,9 @@ func (l *Limits) requeue(s *usage, prio priority) {
 // addCount adds n, which is 1 or -1, to the counts for the connection's priority.
 func (l *Limits) addCount(s *usage, n int) {
 	s.host.count[s.priority] += n
-	if s.priority.inHandshake() {
-		l.handshaking += n
+	l.all.add(s.priority, n)
+	if !s.host.isExempt {
+		l.limited.add(s.priority, n)
 	}
 }
 
@@ -260,10 +278,9 @@ func (l *Limits) drop(c *connection) {
 	unlink(&c.usage.entry)
 	l.addCount(&c.usage, -1)
 	c.usage.host = nil
-	l.open--
 	h.open--
 	if h.open == 0 {
-		delete(l.hosts, h.network)
+		delete(l.hosts, h.hostKey)
 	}
 	l.perIP[c.usage.ip]--
 	if l.perIP[c.usage.ip] == 0 {

@@ -114,6 +114,7 @@ type Server struct {
 
 	mu          sync.Mutex
 	connections map[*connection]bool // those whose goroutine runs
+	limited     int                  // how many of them are not exempt
 	suspended   bool                 // new connections are evicted at once: see Suspend
 }
 
@@ -173,60 +174,88 @@ func (s *Server) Serve(l net.Listener) error {
 	}
 }
 
-// admit starts the goroutine of a new connection, if the limits allow it.
+// admit starts the goroutine of a new connection, if the limits allow it. It never waits, because the connection of a
+// voter may be the next one in the listen queue.
 func (s *Server) admit(c net.Conn) {
-	a := s.limits.admission.Load()
-	quota := a.Listeners[s.config.Listener]
-	if delay := max(s.limits.pacer.delay(a.Total.PerSecond), s.pacer.delay(quota.PerSecond)); delay > 0 {
-		Sleep(s.ctx, delay)
+	isExempt := s.limits.isExempt(c)
+	var total, quota Quota
+	if a := s.limits.admission.Load(); !isExempt {
+		total, quota = a.Total, a.Listeners[s.config.Listener]
 	}
-	if quota.Connections > 0 && s.openConnections() >= quota.Connections {
+	if quota.Connections > 0 && s.limitedConnections() >= quota.Connections {
 		s.limitedLog.print(slog.LevelWarn, "too many connections to this listener: refused a new one",
 			"remote", c.RemoteAddr(), "max.connections", quota.Connections)
 		c.Close()
 		return
 	}
-	own := &connection{server: s, net: c, raw: c}
+	delay := max(s.limits.pacer.delay(total.PerSecond), s.pacer.delay(quota.PerSecond))
+	if delay > maxRateDelay {
+		s.limitedLog.print(slog.LevelWarn, "new connections exceed max.connection.creation.rate: refused one",
+			"remote", c.RemoteAddr())
+		c.Close()
+		return
+	}
+	own := &connection{server: s, net: c, raw: c, isExempt: isExempt}
 	own.builder.conn = own
 	if s.tls != nil {
 		own.net = tls.Server(&tlsTransport{Conn: c, owner: own}, s.tls) // the handshake is made in the connection's goroutine
 	}
 	own.ctx, own.cancel = context.WithCancel(s.ctx)
+	if !s.makeRoom(own) {
+		own.close()
+		return
+	}
+	// Only now does the connection count, so that refused clients cannot use up the rate of the others.
+	s.limits.pacer.count(total.PerSecond)
+	s.pacer.count(quota.PerSecond)
+	s.start(own, delay)
+}
+
+// makeRoom adds a new connection to the limits, and evicts another one if necessary. It reports whether c is admitted.
+func (s *Server) makeRoom(c *connection) bool {
 	prio := idleAnonymous
 	if s.config.Security != nil {
 		prio = pending
 	}
-	victim, ok := s.limits.add(own, prio)
-	if !ok {
+	remote, maxConnections := c.raw.RemoteAddr(), s.limits.admission.Load().Total.Connections
+	victim, ok := s.limits.add(c, prio)
+	switch {
+	case !ok:
 		s.limitedLog.print(slog.LevelInfo, "too many connections from one address",
-			"remote", c.RemoteAddr(), "max.connections.per.ip", a.limitOf(hostOf(c.RemoteAddr())))
-		own.close()
-		return
-	}
-	if victim == own {
+			"remote", remote, "max.connections.per.ip", s.limits.perIPLimit(hostOf(remote), c.isExempt))
+		return false
+	case victim == c:
 		s.limitedLog.print(slog.LevelWarn, "too many connections in their handshake: refused a new one",
-			"remote", c.RemoteAddr(), "max.connections", a.Total.Connections)
-		own.close()
-		return
-	}
-	if victim != nil {
+			"remote", remote, "max.connections", maxConnections)
+		return false
+	case victim != nil:
 		message := "too many connections: closed one for a new one"
 		if victim.usage.priority.inHandshake() {
 			message = "too many unauthenticated connections: closed one for a new one"
 		}
 		s.limitedLog.print(slog.LevelWarn, message,
-			"remote", victim.net.RemoteAddr(), "new", c.RemoteAddr(), "max.connections", a.Total.Connections)
+			"remote", victim.net.RemoteAddr(), "new", remote, "max.connections", maxConnections)
 		victim.evict()
 	}
+	return true
+}
+
+// start serves an admitted connection in its own goroutine, after a delay.
+func (s *Server) start(c *connection, delay time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.suspended {
-		own.evict()
+		c.evict()
 	}
-	s.connections[own] = true
+	s.connections[c] = true
+	if !c.isExempt {
+		s.limited++
+	}
 	s.done.Go(func() { // Serve is in done too, so Close still waits
-		own.serve()
-		s.remove(own)
+		if delay <= 0 || Sleep(c.ctx, delay) {
+			c.serve()
+		}
+		s.remove(c)
 	})
 }
 
@@ -242,10 +271,10 @@ func (s *Server) Suspend(on bool) {
 	}
 }
 
-func (s *Server) openConnections() int {
+func (s *Server) limitedConnections() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.connections)
+	return s.limited
 }
 
 // remove forgets a connection.
@@ -259,6 +288,9 @@ func (s *Server) remove(c *connection) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.connections, c)
+	if !c.isExempt {
+		s.limited--
+	}
 }
 
 // hostOf returns the address without the port.
