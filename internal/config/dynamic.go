@@ -127,21 +127,6 @@ func isStore(name string) bool {
 		name == "ssl.key.password"
 }
 
-// ConnectionOverrides returns the limits in a value of max.connections.per.ip.overrides by host, or nil if it is
-// invalid.
-func ConnectionOverrides(text string) map[string]int {
-	pairs, _ := parsePairs(text)
-	limits := map[string]int{}
-	for _, p := range pairs {
-		limit, err := javatext.ParseInt(p.value, 32)
-		if err != nil || !IsHost(p.name) {
-			return nil
-		}
-		limits[p.name] = int(limit)
-	}
-	return limits
-}
-
 // Entry is a configuration as clients see it.
 type Entry struct {
 	Name     string

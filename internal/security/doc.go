@@ -25,7 +25,8 @@
 //
 // A store is reloaded when its file or its settings have changed, and applies from the next connection on. There are no
 // session tickets, so each new connection is checked against the newest trust store. Open connections stay open. An
-// unusable new file changes nothing, nor does a key store that fails a check which the previous one passes.
+// unusable new file changes nothing, nor does a key store that fails a check which the previous one passes. A
+// dynamic trust store can wait for a key that it accepts: see ErrTrustWaits.
 //
 // # Principals
 //

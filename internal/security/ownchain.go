@@ -68,9 +68,15 @@ func (s *Stores) firstFault(
 }
 
 // ConnectsTo declares that the client connects to listeners with the settings of s. If they ask for certificates, the
-// client's warnings and reloads check its keys for the client's role. Call it before the client is used.
+// client's warnings and reloads check its keys for the client's role. A dynamic trust store then applies to both or
+// neither: see ErrTrustWaits. Call it before the client and s are used.
 func (c *Client) ConnectsTo(s *Server) {
-	if s.Stores() == nil || c.Stores() == nil || s.clientAuth == tls.NoClientCert {
+	if s.Stores() == nil || c.Stores() == nil {
+		return
+	}
+	c.tls.counterpart, s.tls.counterpart = s.Stores(), c.Stores()
+	c.tls.mu = s.tls.mu
+	if s.clientAuth == tls.NoClientCert {
 		return
 	}
 	c.tls.uses = []certpath.Use{certpath.Client}

@@ -18,6 +18,7 @@ import (
 // file has changed, even if the other one is unusable. A nil *Stores has no certificate.
 type Stores struct {
 	lookup     atomic.Pointer[Lookup] // see get; it changes only under mu
+	ofFile     Lookup                 // the settings at the start
 	side       side
 	uses       []certpath.Use    // what peers may ask of a key, which must allow one of them
 	peers      []certpath.Peer   // the programs that must accept the keys, the most lenient first
@@ -25,11 +26,15 @@ type Stores struct {
 	// These allow a new certificate to have another subject, or to lack a host name of the old one.
 	allowDNChanges, allowSANChanges bool
 
-	mu          sync.Mutex
-	newest      certificates // the last usable contents of each store
-	trust, keys watchedFile
-	onReload    func(error) // may be nil
-	onFault     func(error) // may be nil
+	// counterpart is the other side of the connections between controllers, which has the same settings; nil: none.
+	counterpart *Stores
+
+	mu           *sync.Mutex  // shared with counterpart
+	newest       certificates // the last usable contents of each store
+	trust, keys  watchedFile
+	trustMayWait bool        // its settings are dynamic, or were so for the store in use: see ErrTrustWaits
+	onReload     func(error) // may be nil
+	onFault      func(error) // may be nil
 }
 
 // certificates are those of one side of a connection.
@@ -42,9 +47,11 @@ type certificates struct {
 
 func openStores(get Lookup, of side, w *warnings) (*Stores, error) {
 	s := &Stores{
-		side:  of,
-		uses:  []certpath.Use{certpath.Any}, // a server may ask for no certificate
-		peers: []certpath.Peer{certpath.Kstorage, certpath.Kafka},
+		ofFile: get,
+		mu:     new(sync.Mutex),
+		side:   of,
+		uses:   []certpath.Use{certpath.Any}, // a server may ask for no certificate
+		peers:  []certpath.Peer{certpath.Kstorage, certpath.Kafka},
 	}
 	s.allowDNChanges, s.allowSANChanges = isTrue(get, "ssl.allow.dn.changes"), isTrue(get, "ssl.allow.san.changes")
 	s.lookup.Store(&get)
@@ -82,26 +89,40 @@ func trustPath(get Lookup) (path string, ofJVM systemProperty) {
 // get is the current Lookup.
 func (s *Stores) get(key string) (value, where string, ok bool) { return (*s.lookup.Load())(key) }
 
+// trustSettings and keySettings are the settings of each store.
+var (
+	trustSettings = []string{
+		"ssl.truststore.location", "ssl.truststore.type", "ssl.truststore.password", "ssl.truststore.certificates",
+	}
+	keySettings = []string{
+		"ssl.keystore.location", "ssl.keystore.type", "ssl.keystore.password", "ssl.keystore.key",
+		"ssl.keystore.certificate.chain", "ssl.key.password",
+	}
+)
+
+// differ reports whether two Lookups have different values for one of the keys.
+func differ(a, b Lookup, keys []string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool {
+		ofA, _, _ := a(key)
+		ofB, _, _ := b(key)
+		return ofA != ofB
+	})
+}
+
 // Reconfigure takes the settings of the stores from another Lookup. A store whose settings differ is reloaded, by the
-// rules for a changed file.
-func (s *Stores) Reconfigure(get Lookup) {
+// rules for a changed file. If the node reaches the quorum with these stores, a trust store can also wait: see
+// ErrTrustWaits.
+func (s *Stores) Reconfigure(get Lookup, isOfQuorum bool) {
 	if s == nil {
 		return
 	}
-	differs := func(keys ...string) bool {
-		return slices.ContainsFunc(keys, func(key string) bool {
-			before, _, _ := s.get("ssl." + key)
-			after, _, _ := get("ssl." + key)
-			return before != after
-		})
-	}
 	s.mu.Lock()
-	if differs("truststore.location", "truststore.type", "truststore.password", "truststore.certificates") {
+	if differ(s.get, get, trustSettings) {
 		path, _ := trustPath(get)
 		s.trust = watchedFile{path: path, isStale: true}
+		s.trustMayWait = isOfQuorum
 	}
-	if differs("keystore.location", "keystore.type", "keystore.password", "keystore.key", "keystore.certificate.chain",
-		"key.password") {
+	if differ(s.get, get, keySettings) {
 		path, _, _ := get("ssl.keystore.location")
 		s.keys = watchedFile{path: path, isStale: true}
 	}
@@ -116,6 +137,11 @@ func (c certificates) withKeys(keys []tls.Certificate) certificates {
 	if len(keys) > 0 {
 		c.certificate = &keys[0]
 	}
+	return c
+}
+
+func (c certificates) withRoots(roots *certpath.Anchors, from string) certificates {
+	c.roots, c.rootsFrom = roots, from
 	return c
 }
 
@@ -214,6 +240,9 @@ func (s *Stores) current() certificates {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.newest
+	if s.trustMayWait && s.trust.failure != "" && s.keys.poll() {
+		s.trust.retryAt = time.Time{} // the trust store may have waited for this key
+	}
 	hasNewTrust := s.trust.reload(s.reloadTrust, s.onReload)
 	if hasNewTrust {
 		s.keys.retryAt = time.Time{} // a refused certificate may have waited for its CA
@@ -227,17 +256,27 @@ func (s *Stores) current() certificates {
 	return s.newest
 }
 
-// reloadTrust applies each readable trust store, even one that refuses the own keys, so that a CA can be removed.
+// reloadTrust applies each readable trust store of the node's file, even one that refuses the own keys, so that a CA
+// can be removed. A dynamic one may have to wait.
 func (s *Stores) reloadTrust() error {
 	roots, rootsFrom, err := trustStore(s.get, new(warnings))
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case roots == nil: // the trust store of KAFKA_OPTS is gone, and the system's must not replace it
+	}
+	// If a trust store is gone, the system's must not replace it. But one that never applied may be deleted.
+	staysWithoutStore := s.newest.roots == nil && s.trust.path == ""
+	if roots == nil && !staysWithoutStore {
 		return &problem.Problem{What: "cannot read the trust store", Where: s.trust.path}
 	}
-	s.newest.roots = roots
-	s.newest.rootsFrom = rootsFrom
+	changed := s.newest.withRoots(roots, rootsFrom)
+	if s.trustMayWait {
+		changed, err = s.withFittingKeys(changed)
+		if err != nil {
+			return err
+		}
+		s.trustMayWait = differ(s.ofFile, s.get, trustSettings)
+	}
+	s.newest = changed
 	return nil
 }
 
@@ -246,8 +285,8 @@ func (s *Stores) reloadKeys() error {
 	if err != nil {
 		return err
 	}
-	changed := s.newest.withKeys(keysFor(s.side.role(), keys, s.newest.roots))
-	if fault := s.checkReplacement(changed); fault != nil {
+	changed, fault := s.replaceKeys(s.newest, keys)
+	if fault != nil {
 		return refusal{fault}
 	}
 	s.newest = changed

@@ -12,23 +12,29 @@ import (
 	"kstorage/internal/security/certpath"
 )
 
-// checkReplacement returns why the previous keys stay in use: they pass, now, a check that the changed ones fail.
-func (s *Stores) checkReplacement(changed certificates) *problem.Problem {
-	before, after := s.newest.certificate, changed.certificate
+// replaceKeys returns previous with the keys of a new key store. If the previous keys pass, now, a check that the new
+// ones fail, it returns previous itself, and the reason.
+func (s *Stores) replaceKeys(previous certificates, keys []tls.Certificate) (certificates, *problem.Problem) {
+	changed := previous.withKeys(keysFor(s.side.role(), keys, previous.roots))
+	before, after := previous.certificate, changed.certificate
 	if before == nil || after == nil {
-		return nil
+		return changed, nil
 	}
-	return cmp.Or(s.checkAcceptance(changed), s.checkDates(before, after), s.checkNames(before, after))
+	fault := cmp.Or(s.checkAcceptance(previous, changed), s.checkDates(before, after), s.checkNames(before, after))
+	if fault != nil {
+		return previous, fault
+	}
+	return changed, nil
 }
 
 // checkAcceptance refuses keys that peers with the same trust store would refuse, if they accept the previous ones.
-func (s *Stores) checkAcceptance(changed certificates) *problem.Problem {
-	wasTrusted := s.checkTrust(s.newest) == nil
+func (s *Stores) checkAcceptance(previous, changed certificates) *problem.Problem {
+	wasTrusted := s.checkTrust(previous) == nil
 	err := s.checkTrust(changed)
 	if !wasTrusted && err == nil { // whatever else the new keys lack, the previous ones may have lost their CA
 		return nil
 	}
-	if fault := s.newFault(s.newest, changed); fault != nil {
+	if fault := s.newFault(previous, changed); fault != nil {
 		return fault
 	}
 	if !wasTrusted || err == nil {

@@ -14,7 +14,7 @@ const retryInterval = 5 * time.Second
 type watchedFile struct {
 	path    string      // "": the store has no file
 	seen    os.FileInfo // at the last check; nil: the file was missing
-	isStale bool        // the settings of the store have changed since the last check
+	isStale bool        // the file or the settings of the store have changed since the last reload
 	failure string      // the last one that was reported; "": the file is in use
 	retryAt time.Time   // while failure is set, the file is read again from then on
 }
@@ -40,9 +40,15 @@ func (f *watchedFile) changed() bool {
 		!before.ModTime().Equal(now.ModTime())
 }
 
+// poll reports whether the file or its settings have changed since the last reload.
+func (f *watchedFile) poll() bool {
+	f.isStale = f.changed() || f.isStale
+	return f.isStale
+}
+
 // reload calls read if that is due, and reports whether it has succeeded. report may be nil.
 func (f *watchedFile) reload(read func() error, report func(error)) bool {
-	changed := f.changed() || f.isStale
+	changed := f.poll()
 	f.isStale = false
 	if !changed && (f.failure == "" || time.Now().Before(f.retryAt)) {
 		return false

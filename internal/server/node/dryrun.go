@@ -44,7 +44,7 @@ func Check(c *config.Config, localHostName func() string) (warnings []string, er
 		stored.AdviseDeletion(disk.OS)
 		logWarnings, logErr = checkStoredMetadata(stored, &dirs)
 		if stored.Image != nil {
-			logErr = errors.Join(logErr, checkDynamicTrust(c, dynamicSettings(stored.Image, c)))
+			logErr = errors.Join(logErr, checkDynamicTrust(c, acceptedSettings(stored.Image.NodeConfig(c.NodeID, c))))
 		}
 		if !stored.Corrupt {
 			intact = &stored.Recovered

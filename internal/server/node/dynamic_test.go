@@ -2,10 +2,11 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,8 +24,13 @@ import (
 // alter changes the dynamic settings of a node, or of all with "". Each setting is KEY=VALUE, or a key to delete.
 func (q *tlsQuorum) alter(node string, settings ...string) {
 	q.t.Helper()
+	q.alterNodes([]string{node}, settings...)
+}
+
+// alterNodes sends one request from the host of the leader.
+func (q *tlsQuorum) alterNodes(nodes []string, settings ...string) {
+	q.t.Helper()
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
-	resource.ResourceName = node
 	for _, setting := range settings {
 		key, value, isSet := strings.Cut(setting, "=")
 		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}
@@ -34,7 +40,10 @@ func (q *tlsQuorum) alter(node string, settings ...string) {
 		resource.Configs = append(resource.Configs, change)
 	}
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	request.Resources = append(request.Resources, resource)
+	for _, node := range nodes {
+		resource.ResourceName = node
+		request.Resources = append(request.Resources, resource)
+	}
 	leader := q.awaitLeader(nil)
 	dial := wire.Secure(leader.node.settings.ToControllers, wire.Self{}, leader.dial)
 	client := wire.NewClient(fmt.Sprintf("kafka%d:9093", leader.Config.NodeID), wire.Self{}, dial)
@@ -49,20 +58,80 @@ func (q *tlsQuorum) alter(node string, settings ...string) {
 	time.Sleep(time.Second)
 }
 
-// serves reports whether the voter responds on a new connection, to a client with this certificate.
-func (c *securedController) serves(as *pki.Certificate) bool {
-	conn, err := c.dial(c.t.Context(), fmt.Sprintf("kafka%d:9093", c.Config.NodeID))
-	if err != nil {
-		c.t.Fatal(err)
+// clientIP is the address of a host without a voter.
+const clientIP = "192.0.2.9"
+
+// connect makes a TLS handshake with a voter, from an IP address and with a certificate. It gives up after 2 s, as a
+// Kafka broker does. The connection then stays in the listen queue, as with TCP.
+func (q *tlsQuorum) connect(c *securedController, ip string, as *pki.Certificate) (net.Conn, error) {
+	deadline := time.Now().Add(2 * time.Second)
+	wanted, cancel := context.WithDeadline(q.t.Context(), deadline)
+	defer cancel()
+	accepted, address := make(chan net.Conn), c.address
+	go func() {
+		conn, err := q.network.DialFrom(q.t.Context(), ip, address)
+		if err != nil {
+			return
+		}
+		select {
+		case accepted <- conn:
+		case <-wanted.Done():
+			conn.Close()
+		}
+	}()
+	var conn net.Conn
+	select {
+	case conn = <-accepted:
+	case <-wanted.Done():
+		return nil, wanted.Err()
 	}
-	defer conn.Close()
 	own := pki.TLS(as)
 	secured := tls.Client(conn, &tls.Config{
 		InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12, // in which the handshake has the server's verdict
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own, nil },
 	})
-	conn.SetDeadline(time.Now().Add(time.Second))
-	return secured.Handshake() == nil
+	conn.SetDeadline(deadline)
+	if err := secured.Handshake(); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// serves reports whether a voter responds on a new connection.
+func (q *tlsQuorum) serves(c *securedController, ip string, as *pki.Certificate) bool {
+	conn, err := q.connect(c, ip, as)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
+
+// crashLeader stops the leader without a handover, waits for another one, and starts the former one again.
+func (q *tlsQuorum) crashLeader() {
+	q.t.Helper()
+	leader := q.awaitLeader(nil)
+	leader.stop()
+	q.awaitLeader(leader)
+	leader.start()
+	leader.awaitRegistration()
+	time.Sleep(time.Second) // for its dynamic settings
+}
+
+// alterEach is alter for each single voter. Kafka takes a store only in that way.
+func (q *tlsQuorum) alterEach(settings ...string) {
+	q.t.Helper()
+	q.alterNodes([]string{"1", "2", "3"}, settings...)
+}
+
+// checkLogged checks that each voter has logged a text.
+func (q *tlsQuorum) checkLogged(text string) {
+	q.t.Helper()
+	for _, c := range q.voters {
+		if log := fmt.Sprint(&c.log); !strings.Contains(log, text) {
+			q.t.Errorf("expected %q:\n%s", text, log)
+		}
+	}
 }
 
 func (c *securedController) certificate() *x509.Certificate {
@@ -73,7 +142,7 @@ func (c *securedController) certificate() *x509.Certificate {
 func (q *tlsQuorum) checkServed(when string, client *pki.Certificate, want ...bool) {
 	q.t.Helper()
 	for i, c := range q.voters {
-		if got := c.serves(client); got != want[i] {
+		if got := q.serves(c, clientIP, client); got != want[i] {
 			q.t.Errorf("%s, voter %d serves the client: %v\n%s", when, i+1, got, &c.log)
 		}
 	}
@@ -166,57 +235,6 @@ func TestStartWithDynamicTrustStore(t *testing.T) {
 		if err := checkDynamicTrust(c, test.dynamic); (err != nil) != test.isRefused {
 			t.Errorf("%s: %v", name, err)
 		}
-	}
-}
-
-func TestDynamicLimitApplies(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ca := pki.Root("ca")
-		client := ca.Issue("client")
-		q := startTLSQuorum(t, ca, ca.Issue("node", voterHosts))
-		leader := q.awaitLeader(nil).Config.NodeID
-		q.alter(fmt.Sprint(leader), "max.connections.per.ip=100") // it takes precedence
-		q.alter("", "max.connections.per.ip=0", "max.connections.per.ip.overrides=192.0.2.1:9")
-		q.checkServed("with a list of allowed addresses", client, leader == 1, leader == 2, leader == 3)
-		q.alter("", "max.connections.per.ip.overrides")
-		q.checkServed("with a limit that would refuse every client", client, true, true, true)
-	})
-}
-
-// Voters that refuse each other have no leader, and so no new metadata that could cause the next lookup.
-func TestLookupIsRepeatedWithoutLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ca := pki.Root("ca")
-		q := startTLSQuorum(t, ca, ca.Issue("node", voterHosts))
-		q.alter("", "max.connections.per.ip.overrides=:9") // the empty name fails without a query
-		q.voters[1].stop()
-		q.voters[2].stop()
-		time.Sleep(2*lookupPause + time.Second)
-		if log := fmt.Sprint(&q.voters[0].log); strings.Count(log, "has no address") != 3 {
-			t.Errorf("expected three lookups:\n%s", log)
-		}
-	})
-}
-
-func TestAdmission(t *testing.T) {
-	s := mustLoadSettings(t, combined+"max.connections=50\nmax.connections.per.ip=5\n")
-	a, err := s.admission(t.Context(), nil)
-	if err != nil || a.Total != (wire.Quota{Connections: 50}) || !maps.Equal(a.PerIP, map[string]int{wire.AnyIP: 5}) {
-		t.Errorf("without dynamic settings: %+v, %v", a, err)
-	}
-	a, err = s.admission(t.Context(), map[string]string{
-		"max.connections": "40", "max.connection.creation.rate": "0", "max.connections.per.ip": "0",
-		"max.connections.per.ip.overrides":            "192.0.2.1:7, 2001:db8:0::1:8",
-		ofController + "max.connections":              "30",
-		ofController + "max.connection.creation.rate": "20",
-	})
-	want := wire.Admission{
-		Total:     wire.Quota{Connections: 40, PerSecond: 1},
-		Listeners: map[string]wire.Quota{"CONTROLLER": {Connections: 30, PerSecond: 20}, "PLAINTEXT": {}},
-		PerIP:     map[string]int{wire.AnyIP: 0, "192.0.2.1": 7, "2001:db8::1": 8},
-	}
-	if err != nil || fmt.Sprint(a) != fmt.Sprint(want) {
-		t.Errorf("%+v, %v", a, err)
 	}
 }
 

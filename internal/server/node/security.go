@@ -70,10 +70,13 @@ func (n *node) logReloads() <-chan struct{} {
 			}
 		}
 		report := func(err error) {
-			if err != nil {
+			switch {
+			case errors.Is(err, security.ErrTrustWaits):
+				warn("A trust store waits, so that this node keeps its quorum. The previous one stays in use", err)
+			case err != nil:
 				warn("The certificates have changed, but cannot be used. The previous ones stay in use, "+
 					"but a restart may load the refused file", err)
-			} else {
+			default:
 				n.Log.Info("The certificates have changed and were reloaded", "of", of)
 			}
 			select {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -32,6 +33,7 @@ type securedController struct {
 	dir, address, own string // own has its settings besides security
 	network           *memnet.Network
 	dial              wire.DialFunc
+	lookupIP          func(ctx context.Context, network, host string) ([]net.IP, error)
 	log               lines
 	stop              func()
 	incarnation       [16]byte // the last one that awaitQuorum has seen
@@ -90,7 +92,8 @@ func (c *securedController) start() {
 	}
 	n := newNode(Options{
 		Config: loaded, FS: disk.OS, Random: rand.Reader, Now: time.Now, Notify: func(string) {},
-		Listen: c.network.Listen, Dial: c.dial, Log: slog.New(slog.NewTextHandler(&c.log, nil)),
+		Listen: c.network.Listen, Dial: c.dial, LookupIP: c.lookupIP,
+		Log: slog.New(slog.NewTextHandler(&c.log, nil)),
 	})
 	if err := n.open(); err != nil {
 		n.close()

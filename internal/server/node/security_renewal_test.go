@@ -7,40 +7,44 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 
 	"kstorage/format"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/memnet"
 	"kstorage/internal/testing/pki"
 )
 
 var voterHosts = pki.Hosts("kafka1", "kafka2", "kafka3")
 
-// tlsQuorum has the voters kafka1 to kafka3, with mutual TLS. They share their stores, and check host names.
+// tlsQuorum has the voters kafka1 to kafka3, each on a host of its own. They share their stores, and check host names.
 type tlsQuorum struct {
 	t           *testing.T
 	keys, trust string
 	voters      []*securedController
+	network     memnet.Network
+	dns         sync.Map // the IP address of each host name
 }
 
+// startTLSQuorum starts a quorum with mutual TLS.
 func startTLSQuorum(t *testing.T, trusted *pki.Certificate, keys ...*pki.Certificate) *tlsQuorum {
+	return startTLSQuorumWith(t, mutualTLS, trusted, keys...)
+}
+
+func startTLSQuorumWith(t *testing.T, lines string, trusted *pki.Certificate, keys ...*pki.Certificate) *tlsQuorum {
 	q := &tlsQuorum{t: t, keys: filepath.Join(t.TempDir(), "keys"), trust: filepath.Join(t.TempDir(), "trust")}
 	q.replace(q.keys, pki.JKS(keys...))
 	q.replace(q.trust, pki.PEM(trusted))
-	secured := securityCase{protocol: "SSL", lines: mutualTLS +
+	secured := securityCase{protocol: "SSL", lines: lines +
 		"ssl.keystore.location=" + q.keys + "\nssl.keystore.password=" + pki.Password + "\n" +
 		"ssl.truststore.type=PEM\nssl.truststore.location=" + q.trust + "\n" +
 		"controller.quorum.bootstrap.servers=\ncontroller.quorum.voters=1@kafka1:9093,2@kafka2:9093,3@kafka3:9093",
 	}
-	network := new(memnet.Network)
-	dial := func(ctx context.Context, address string) (net.Conn, error) {
-		return network.Dial(ctx, strings.Replace(address, "kafka", "127.0.0.", 1))
-	}
 	for id := 1; id <= 3; id++ {
-		c := &securedController{t: t, securityCase: secured, dir: t.TempDir(), network: network, dial: dial}
-		c.own = fmt.Sprintf("node.id=%d\nlisteners=CONTROLLER://127.0.0.%[1]d:9093\n"+
-			"advertised.listeners=CONTROLLER://kafka%[1]d:9093\nlog.dirs=%s/data\n", id, c.dir)
+		c := &securedController{t: t, securityCase: secured, dir: t.TempDir(), network: &q.network, lookupIP: q.lookupIP}
+		q.place(c, id, fmt.Sprint("127.0.1.", id))
 		c.format(func(*format.Options) {})
 		c.start()
 		q.voters = append(q.voters, c)
@@ -49,6 +53,35 @@ func startTLSQuorum(t *testing.T, trusted *pki.Certificate, keys ...*pki.Certifi
 		c.awaitRegistration()
 	}
 	return q
+}
+
+// place gives a voter that does not run an IP address.
+func (q *tlsQuorum) place(c *securedController, id int, ip string) {
+	q.dns.Store(fmt.Sprint("kafka", id), ip)
+	c.address, c.dial = ip+":9093", q.dialFrom(ip)
+	c.own = fmt.Sprintf("node.id=%d\nlisteners=CONTROLLER://%s\nadvertised.listeners=CONTROLLER://kafka%[1]d:9093\n"+
+		"log.dirs=%[3]s/data\n", id, c.address, c.dir)
+}
+
+func (q *tlsQuorum) lookupIP(_ context.Context, _, host string) ([]net.IP, error) {
+	if ip, ok := q.dns.Load(host); ok {
+		host = ip.(string)
+	}
+	if ip := net.ParseIP(host); ip != nil {
+		return []net.IP{ip}, nil
+	}
+	return nil, &net.DNSError{Name: host, Err: "no such host"}
+}
+
+func (q *tlsQuorum) dialFrom(source string) wire.DialFunc {
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		host, port, _ := net.SplitHostPort(address)
+		ips, err := q.lookupIP(ctx, "ip", host)
+		if err != nil {
+			return nil, err
+		}
+		return q.network.DialFrom(ctx, source, net.JoinHostPort(ips[0].String(), port))
+	}
 }
 
 // replace changes a file, and lets each listener see it, as the connections of a status command do.
