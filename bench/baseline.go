@@ -17,7 +17,8 @@ import (
 )
 
 var baselinePath = flag.String("baseline", "",
-	"compare with this other build of kstorage: the section links if only that is named, or else commits and topics")
+	"compare with this other build of kstorage: links or the snapshots of serving if only that section is named, "+
+		"or else commits and topics")
 
 const baseline system = "baseline"
 

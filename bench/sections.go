@@ -67,6 +67,8 @@ func together(parts ...measurement) measurement {
 
 func selectSections(names []string) (selected []section, err error) {
 	switch {
+	case *baselinePath != "" && slices.Equal(names, []string{"serving"}):
+		return []section{{"serving", 250, measureSnapshotsOfBaseline, nil}}, nil
 	case *baselinePath != "" && !slices.Equal(names, []string{"links"}):
 		return []section{{"baseline", 310, measureBaseline, nil}}, nil
 	case len(names) == 0:

@@ -32,8 +32,17 @@ const (
 )
 
 // measureSnapshots measures what it costs a leader to send a snapshot to many brokers.
-func measureSnapshots(l *lab) ([]*figure, error) {
-	all, err := startContest(l.servingCluster((*node).snapshotOften), ours, kafkaNow)
+func measureSnapshots(l *lab) ([]*figure, error) { return l.compareSnapshots(kafkaNow) }
+
+// measureSnapshotsOfBaseline is measureSnapshots with the baseline in place of Kafka. It fails if the brokers fare much
+// worse than with the baseline.
+func measureSnapshotsOfBaseline(l *lab) ([]*figure, error) {
+	costs, err := l.compareSnapshots(baseline)
+	return costs, errors.Join(err, compareWithBaseline(costs))
+}
+
+func (l *lab) compareSnapshots(other system) ([]*figure, error) {
+	all, err := startContest(l.servingCluster((*node).snapshotOften), ours, other)
 	if err != nil {
 		return nil, err
 	}
