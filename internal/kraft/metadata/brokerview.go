@@ -3,6 +3,8 @@ package metadata
 import (
 	"errors"
 	"iter"
+
+	"github.com/google/uuid"
 )
 
 // BrokerView is what the metadata says of one broker. Its image may lack configurations and the partitions of other
@@ -20,6 +22,12 @@ func (v BrokerView) Registration() *Broker { return v.image.Broker(v.broker) }
 
 // Brokers returns the registrations of all brokers, sorted by id.
 func (v BrokerView) Brokers() []*Broker { return v.image.Brokers() }
+
+// TopicID returns the id of a topic that has a replica on the broker.
+func (v BrokerView) TopicID(name string) uuid.UUID {
+	topic, _ := v.image.TopicByName(name)
+	return topic.ID
+}
 
 // Replicas returns the partitions that have a replica on the broker, each with the name of its topic. They have the
 // order of Image.AllTopics.

@@ -26,6 +26,8 @@ type directories struct {
 	metaprops.Ensemble
 	contents map[string]content // by path
 	nodeID   int32
+
+	ownTopicIDs map[string]uuid.UUID // by name: those that partitions lack, if the broker's own log has them
 }
 
 // content is what a log directory has. A directory that does not exist is known to have nothing.
@@ -38,9 +40,13 @@ type content struct {
 	partitions []string // if forData
 	unloaded   []string // otherwise; they count as no replica, and only show that a broker has run
 
+	// Only withPartitionFiles sets these.
+	withoutTopicID []string // the partitions that have records, but no partition.metadata
+	allClosed      bool     // it records a clean shutdown, and no partition needs a repair
+
 	held           evidence.Value[offsetCheckpoint] // highWatermarksName
 	recoveryPoints evidence.Value[offsetCheckpoint] // recoveryPointsName
-	hasShutDown    evidence.Fact                    // a broker has stopped cleanly since the directory was formatted
+	hasStopped     evidence.Fact                    // a broker has stopped or crashed since the directory was formatted
 
 	logErr, heldErr error // why the disk has not returned log or held
 }
@@ -61,27 +67,41 @@ func readDirectories(conf *config.Config) directories {
 		c.log, c.logErr = list(disk.Join(dir.Path, checkpoint.MetadataDir))
 		c.held, c.heldErr = readOffsetCheckpoint(disk.Join(dir.Path, highWatermarksName))
 		c.recoveryPoints, _ = readOffsetCheckpoint(disk.Join(dir.Path, recoveryPointsName))
-		c.hasShutDown = readShutdown(dir)
+		c.hasStopped = readStop(dir, conf.IsController)
 		d.contents[dir.Path] = c
+	}
+	if conf.IsBroker && d.metadata().State != metaprops.Formatted { // readBroker does that for a formatted one
+		return d.withPartitionFiles()
 	}
 	return d
 }
 
-// readShutdown finds out whether a directory has the file of a clean shutdown that came after its formatting. That file
-// is hidden, so it also outlasts an rm -rf dir/* with which the operator has made room for a new cluster.
-func readShutdown(dir metaprops.Dir) evidence.Fact {
+// readStop finds out whether a broker has stopped on a directory since its formatting. A clean shutdown leaves its
+// record, and a crash leaves the lock file. Both are hidden, so they outlast an rm -rf *-*.
+func readStop(dir metaprops.Dir, isController bool) evidence.Fact {
+	hasShutDown := isNewerThanFormatting(dir, logdir.CleanShutdownName)
+	// A failed first start of a combined node leaves the lock file too, and the quorum may need that node to start.
+	if !hasShutDown.IsNo() || isController {
+		return hasShutDown
+	}
+	return isNewerThanFormatting(dir, logdir.LockFile)
+}
+
+// isNewerThanFormatting finds out whether a directory has a file that came after its meta.properties. An older hidden
+// file has outlasted an rm -rf dir/* with which the operator has made room for a new cluster.
+func isNewerThanFormatting(dir metaprops.Dir, name string) evidence.Fact {
 	if dir.State != metaprops.Formatted {
 		return evidence.No()
 	}
-	shutdown, shutdownErr := disk.OS.Stat(disk.Join(dir.Path, logdir.CleanShutdownName))
-	if errors.Is(shutdownErr, fs.ErrNotExist) {
+	file, fileErr := disk.OS.Stat(disk.Join(dir.Path, name))
+	if errors.Is(fileErr, fs.ErrNotExist) {
 		return evidence.No()
 	}
 	properties, propertiesErr := disk.OS.Stat(dir.File())
-	if err := cmp.Or(shutdownErr, propertiesErr); err != nil {
+	if err := cmp.Or(fileErr, propertiesErr); err != nil {
 		return evidence.Unknown("%s: %s", dir.Path, disk.Reason(err))
 	}
-	return evidence.Is(shutdown.ModTime().After(properties.ModTime()))
+	return evidence.Is(file.ModTime().After(properties.ModTime()))
 }
 
 func list(path string) (evidence.Value[[]fs.DirEntry], error) {
@@ -130,6 +150,16 @@ func (d directories) usable() []metaprops.Dir {
 	})
 }
 
+// dataDirs returns the paths of the directories of log.dirs that are in a state.
+func (d directories) dataDirs(state metaprops.State) (paths []string) {
+	for _, dir := range d.In(state) {
+		if d.contents[dir.Path].forData {
+			paths = append(paths, dir.Path)
+		}
+	}
+	return paths
+}
+
 // failedDisks counts the directories that are listed, but cannot be read. A broker keeps their replicas offline.
 func (d directories) failedDisks() int {
 	return len(d.Dirs) - len(d.usable()) - len(d.In(metaprops.Empty))
@@ -153,20 +183,47 @@ func (d directories) lacksDisk(ids []uuid.UUID) bool {
 	return len(absent) > d.failedDisks()
 }
 
-// partitions returns the names of the partitions that log.dirs is known to have.
+// partitions returns the names of the partitions that log.dirs is known to have, and that Kafka would keep.
 func (d directories) partitions() map[string]bool {
 	kept := map[string]bool{}
 	for _, c := range d.contents {
 		for _, name := range c.partitions { // what cannot be seen does not count as kept
-			kept[name] = true
+			if !d.hasLostTopicID(c, name) {
+				kept[name] = true
+			}
 		}
 	}
 	return kept
 }
 
+// hasLostTopicID reports whether a partition of a directory has had its partition.metadata, and lacks it. Kafka renames
+// it to -stray, and creates an empty one. A power failure may take that file from a new partition, but only before a
+// checkpoint lists its records.
+func (d directories) hasLostTopicID(c content, partition string) bool {
+	_, lacksFile := slices.BinarySearch(c.withoutTopicID, partition)
+	return lacksFile && d.listsRecordsOf(partition)
+}
+
+// partitionsWithoutTopicID returns the path of each partition that hasLostTopicID, by its name.
+func (d directories) partitionsWithoutTopicID() map[string]string {
+	paths := map[string]string{}
+	for _, dir := range d.Dirs {
+		c := d.contents[dir.Path]
+		for _, name := range c.withoutTopicID {
+			if d.hasLostTopicID(c, name) {
+				paths[name] = disk.Join(dir.Path, name)
+			}
+		}
+	}
+	return paths
+}
+
 // hasTopicData reports whether any directory is known to have a partition, even one that Kafka does not load.
 func (d directories) hasTopicData() bool {
-	return len(d.partitions()) > 0 || len(d.contents[d.MetadataDir].unloaded) > 0
+	return slices.ContainsFunc(d.Dirs, func(dir metaprops.Dir) bool {
+		c := d.contents[dir.Path]
+		return len(c.partitions) > 0 || len(c.unloaded) > 0
+	})
 }
 
 // refusePartitions refuses unformatted directories with topic data. The data may be of another cluster than the one

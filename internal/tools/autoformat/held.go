@@ -39,7 +39,8 @@ const deleteDelay = time.Minute
 // offsetCheckpoint is one of those files. It has no topic ids.
 type offsetCheckpoint struct {
 	partitions map[string]bool
-	written    time.Time // zero if the broker has only created the file
+	aboveZero  map[string]bool // by partition: whether its offset is
+	written    time.Time       // zero if the broker has only created the file
 }
 
 // readOffsetCheckpoint reads a file that is empty, or has a version, a count, and a line TOPIC PARTITION OFFSET for
@@ -59,9 +60,11 @@ func readOffsetCheckpoint(path string) (evidence.Value[offsetCheckpoint], error)
 	if len(words)%lineWords != headerWords || words[1] != fmt.Sprint(len(words)/lineWords) {
 		return evidence.Missing[offsetCheckpoint]("%s is corrupt", path), nil
 	}
-	file := offsetCheckpoint{partitions: map[string]bool{}, written: info.ModTime()}
+	file := offsetCheckpoint{partitions: map[string]bool{}, aboveZero: map[string]bool{}, written: info.ModTime()}
 	for line := range slices.Chunk(words[headerWords:], lineWords) {
-		file.partitions[line[0]+"-"+line[1]] = true
+		name := line[0] + "-" + line[1]
+		file.partitions[name] = true
+		file.aboveZero[name] = line[2] != "0"
 	}
 	return evidence.Of(file), nil
 }
@@ -90,13 +93,22 @@ func (d directories) hasHeld(replicas []replica) evidence.Fact {
 	return result
 }
 
+// listsRecordsOf reports whether any directory is known to list a partition with a high watermark above 0. After a copy
+// by hand, that is not the directory which has the partition.
+func (d directories) listsRecordsOf(partition string) bool {
+	return slices.ContainsFunc(d.Dirs, func(dir metaprops.Dir) bool {
+		held, _ := d.contents[dir.Path].held.Get()
+		return held.partitions[partition] && held.aboveZero[partition]
+	})
+}
+
 // withoutStaleLines returns the directories without those lines of highWatermarksName that name a missing replica, but
 // are of an earlier one, which the broker has deleted itself.
 func (d directories) withoutStaleLines(
 	missing []replica, broker int32, tenures map[storedlog.TopicPartition]storedlog.Tenure,
 ) directories {
 	d.contents = maps.Clone(d.contents)
-	for _, dir := range d.usable() {
+	for _, dir := range d.Dirs {
 		c := d.contents[dir.Path]
 		held, known := c.held.Get()
 		if !known {

@@ -51,30 +51,10 @@ func isRegistered(view metadata.BrokerView, id uuid.UUID) bool {
 	return view.Registration() != nil && slices.Contains(view.Registration().LogDirs, id)
 }
 
-// judgeMisplaced returns an obstacle if the broker could lead a misplaced replica. Unlike on a lost disk, the only
-// replica of a partition counts too, because its records can still be saved.
-func (n *joiningNode) judgeMisplaced(image *metadata.Image) *problem.Problem {
-	view := image.ViewOf(n.Config.NodeID)
-	atRisk := slices.DeleteFunc(n.dirs.misplacedReplicas(view), func(r replica) bool {
-		return !r.isOnlyOne() && !n.isEndangered(image, r)
-	})
-	if len(atRisk) == 0 {
-		return nil
-	}
-	return &problem.Problem{
-		What:  fmt.Sprintf("the replicas of broker %d, which could lead them with empty logs", n.Config.NodeID),
-		Where: fmt.Sprintf("%s is not in log.dirs, but has %s", n.dirs.MetadataDir, abbreviate(atRisk)),
-		Fix:   n.dirs.fixMisplaced(view),
-	}
-}
-
-// fixMisplaced returns the ways out for a broker with misplaced replicas, or "" if it has none. It prints no mv: pasted
-// after the next start, that would move a partition that is in use, or give the broker two copies of it.
+// fixMisplaced returns the ways out for a broker with misplaced replicas. It prints no mv: pasted after the next
+// start, that would move a partition that is in use, or give the broker two copies of it.
 func (d directories) fixMisplaced(view metadata.BrokerView) string {
 	misplaced := d.misplacedReplicas(view)
-	if len(misplaced) == 0 {
-		return ""
-	}
 	futures := d.futureCopies()
 	var names, unfinished []string
 	for _, r := range misplaced {

@@ -87,6 +87,7 @@ func TestCopyInUseIsNotCompared(t *testing.T) {
 			b := newUsedBroker(t, "broker")
 			b.writeSegments("d1/a-0", sizes{0: 7})
 			b.writeSegments("d2/a-0", sizes{0: 3})
+			b.write("d2/a-0/partition.metadata", "version: 0\n")
 			use(b)
 			b.reserveD1()
 			b.expect(b.options(), "nothing")

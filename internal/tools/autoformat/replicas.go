@@ -25,6 +25,11 @@ func (r replica) name() string { return fmt.Sprintf("%s-%d", r.topic, r.ID) }
 
 func (r replica) isOnlyOne() bool { return r.Replicas.Len() == 1 }
 
+// onlyReplicasAmong returns those replicas that may have records, and that no other broker has.
+func onlyReplicasAmong(replicas []replica) []replica {
+	return slices.DeleteFunc(slices.Clone(replicas), func(r replica) bool { return !r.isOnlyOne() || r.NeverLed() })
+}
+
 func replicasOf(view metadata.BrokerView) []replica { return replicasNotIn(view, nil) }
 
 // replicasNotIn returns the replicas of a broker whose names are not in kept.
@@ -110,7 +115,7 @@ func (n *node) warnOfOtherDisk(view metadata.BrokerView) {
 	}
 	lost := n.dirs.lostReplicas(view)
 	otherDisk := n.dirs.lacksUnexplainedDisk(view, lost)
-	lost = slices.DeleteFunc(lost, func(r replica) bool { return !r.isOnlyOne() || r.NeverLed() })
+	lost = onlyReplicasAmong(lost)
 	switch {
 	case otherDisk && len(lost) > 0:
 		n.warn("the cluster knows broker %d with another disk, which had the only replica of %s. These partitions start "+

@@ -1,0 +1,145 @@
+package autoformat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/raftlog"
+	"kstorage/metaprops"
+)
+
+// salvage describes replicas that Kafka would start empty, although the node has their records or may have them. The
+// operator can bring those back without a leader. So, unlike after other losses, an only replica is worth a wait.
+type salvage struct {
+	verb  string // completes a sentence about the broker
+	where string
+	fix   string
+
+	// The empty data directories, if the records are on a missing disk. The operator may have to give those records up.
+	mountPoints []string
+}
+
+const restartWaitingRun = "a run that waits does not notice these changes, so restart it"
+
+// findSalvage returns the first salvage that a broker must wait for, or nil. isEndangered says whether the broker could
+// lead a lost replica that has others.
+func (d directories) findSalvage(view metadata.BrokerView, isEndangered func(replica) bool) *salvage {
+	isSafe := func(r replica) bool { return !r.isOnlyOne() && !isEndangered(r) }
+	if atRisk := slices.DeleteFunc(d.misplacedReplicas(view), isSafe); len(atRisk) > 0 {
+		return &salvage{
+			verb:  "has replicas outside log.dirs",
+			where: fmt.Sprintf("%s is not in log.dirs, but has %s", d.MetadataDir, abbreviate(atRisk)),
+			fix:   d.fixMisplaced(view),
+		}
+	}
+	// A replica of an offline partition may have the best log that is left, even if the controller would not elect it.
+	hasOtherLeader := func(r replica) bool { return isSafe(r) && r.Leader != metadata.NoLeader }
+	if atRisk := slices.DeleteFunc(d.replicasWithoutTopicID(view), hasOtherLeader); len(atRisk) > 0 {
+		return &salvage{
+			verb:  "has replicas without partition.metadata",
+			where: "Kafka would rename these to -stray, because they lack partition.metadata: " + abbreviate(atRisk),
+			fix:   d.fixTopicIDs(view),
+		}
+	}
+	// --accept-lost-replicas covers all replicas, so it must not be offered here while it could truncate another broker.
+	unmounted := d.onlyReplicasOfUnmountedDisk(view)
+	if len(unmounted) == 0 || slices.ContainsFunc(replicasNotIn(view, d.partitions()), isEndangered) {
+		return nil
+	}
+	empty := d.dataDirs(metaprops.Empty)
+	return &salvage{
+		verb: "lacks the disk with the only replicas of " + abbreviate(unmounted),
+		where: fmt.Sprintf("%s %s not formatted, and a missing disk has the only replica of %s",
+			strings.Join(empty, ", "), problem.ForCount(empty, "is", "are"), abbreviate(unmounted)),
+		fix:         "check that the disk is mounted, and run the command again",
+		mountPoints: empty,
+	}
+}
+
+// fixSalvage returns the ways out that need no leader.
+func (n *node) fixSalvage(s *salvage) string {
+	if s.mountPoints == nil {
+		return s.fix
+	}
+	lines := []string{s.fix, "only if that disk is lost, give up these records: " + n.acceptCommand()}
+	// With another directory for its metadata, a controller would have lost its log.
+	needsDirectory := n.Config.IsController && slices.Contains(s.mountPoints, n.dirs.MetadataDir)
+	if !needsDirectory {
+		lines = append(lines, fmt.Sprintf("if the lost disk gets no replacement, take %s out of log.dirs instead",
+			strings.Join(s.mountPoints, " and ")))
+	}
+	return strings.Join(append(lines, restartWaitingRun), "\n")
+}
+
+// judgeMisplaced returns an obstacle if the broker could lead a replica whose records are not where Kafka loads them.
+func (n *joiningNode) judgeMisplaced(image *metadata.Image) *problem.Problem {
+	id := n.Config.NodeID
+	s := n.dirs.findSalvage(image.ViewOf(id), func(r replica) bool { return n.isEndangered(image, r) })
+	if s == nil {
+		return nil
+	}
+	fix := n.fixSalvage(s)
+	servesClients := func(b *metadata.Broker) bool { return b.ID != id && !b.Fenced }
+	if s.mountPoints != nil && slices.ContainsFunc(image.Brokers(), servesClients) {
+		fix += "\nor, if you need no partition of these topics, delete the topics. A run that waits then goes on by itself"
+	}
+	return &problem.Problem{
+		What:  fmt.Sprintf("the replicas of broker %d, which could lead them with empty logs", id),
+		Where: s.where,
+		Fix:   fix,
+	}
+}
+
+// onlyReplicasOfUnmountedDisk returns the partitions without another replica whose disk may only be unmounted.
+//
+// The sign of that is an empty data directory beside a formatted one. A broker whose data directories are all empty may
+// be a pod that loses them at each start, or a new machine after a disaster. And an operator who has taken a disk out
+// of log.dirs, or whose disk Kafka has reported as failed, knows of the loss.
+func (d directories) onlyReplicasOfUnmountedDisk(view metadata.BrokerView) []replica {
+	isPartlyEmpty := len(d.dataDirs(metaprops.Empty)) > 0 && len(d.dataDirs(metaprops.Formatted)) > 0
+	if !isPartlyEmpty || view.Registration() == nil {
+		return nil
+	}
+	lost := d.lostReplicas(view)
+	if !d.lacksUnexplainedDisk(view, lost) {
+		return nil
+	}
+	return onlyReplicasAmong(lost)
+}
+
+// replicasWithoutTopicID returns the replicas that are lost only because they lack partition.metadata.
+func (d directories) replicasWithoutTopicID(view metadata.BrokerView) []replica {
+	paths := d.partitionsWithoutTopicID()
+	if len(paths) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(replicasNotIn(view, d.partitions()), func(r replica) bool { return paths[r.name()] == "" })
+}
+
+// fixTopicIDs returns the content of the missing files. It prints no command: pasted after the topic was created again,
+// that would make Kafka give up the new partition. If the files are too many, the next run prints the others.
+func (d directories) fixTopicIDs(view metadata.BrokerView) string {
+	paths := d.partitionsWithoutTopicID()
+	replicas := d.replicasWithoutTopicID(view)
+	var topics []string
+	files := map[string][]string{} // by topic
+	for _, r := range replicas[:min(len(replicas), maxDeclared)] {
+		topics = append(topics, r.topic)
+		files[r.topic] = append(files[r.topic], disk.Join(paths[r.name()], raftlog.PartitionMetadataName))
+	}
+	lines := []string{"if a copy of a partition was interrupted, copy it again, because it may also lack records"}
+	for _, topic := range slices.Compact(topics) {
+		// The leader may know a newer topic of that name, which must not get these records. So its id serves only a
+		// broker that has no log of its own.
+		id := cmp.Or(d.ownTopicIDs[topic], view.TopicID(topic))
+		lines = append(lines, "otherwise, as the server's user, write these two lines to "+listToMove(files[topic])+":",
+			"version: 0", "topic_id: "+kafkaid.String(id))
+	}
+	return strings.Join(append(lines, "then run the command again; "+restartWaitingRun), "\n")
+}
