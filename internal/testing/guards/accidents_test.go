@@ -69,7 +69,10 @@ func (w *world) apply(a accident) {
 		w.pass(2 * tickTime)
 	case powerCut:
 		w.cutPower()
-	case topicRecreated, reassignedAndBack, replicaRemoved:
+	case filesRemoved:
+		w.stopNode(n, a.variant)
+		n.removeAllButProperties()
+	case topicRecreated, reassignedAndBack, replicaRemoved, topicIDRemoved, dataDiskGone:
 		w.applyToPartition(a, n)
 	case votersLost:
 		for _, n := range w.controllers() {
@@ -94,6 +97,12 @@ func (w *world) applyToPartition(a accident, n *node) {
 		w.recreateTopic(p, !a.variant)
 	case a.kind == reassignedAndBack:
 		w.reassignAndBack(p, n, !a.variant)
+	case a.kind == dataDiskGone:
+		w.stopNode(n, false)
+		n.takeDiskOf(p, a.variant)
+	case a.kind == topicIDRemoved:
+		w.stopNode(n, a.variant)
+		n.removeTopicID(p)
 	default:
 		w.stopNode(n, a.variant)
 		w.removeReplica(p, n)

@@ -215,9 +215,10 @@ func (w *world) checkNeeded(n *node, text string) {
 // finishBoot checks a yes, and starts the server.
 func (w *world) finishBoot(b boot, result autoformat.Result) {
 	n := b.node
+	hadDataDisk := slices.ContainsFunc(n.logDirs, func(dir string) bool { return n.volumes[dir].clusterID != "" })
 	for _, dir := range w.readFormatted(n) {
 		if n.unmounted[dir] != nil {
-			w.formattedOverVolume(n, dir)
+			w.formattedOverVolume(n, dir, hadDataDisk)
 		}
 	}
 	if !n.isFormatted() {
@@ -243,9 +244,13 @@ func (w *world) finishBoot(b boot, result autoformat.Result) {
 	}
 }
 
-func (w *world) formattedOverVolume(n *node, dir string) {
+// formattedOverVolume judges a formatted mount point. With hadDataDisk, another directory of log.dirs was formatted.
+func (w *world) formattedOverVolume(n *node, dir string, hadDataDisk bool) {
 	if slices.Contains(n.fstab, dir) {
 		w.fail("%v is formatted in %s, where the volume of /etc/fstab is not mounted", n, dir)
+	}
+	if hadDataDisk && w.hasOnlyReplica(n.unmounted[dir]) {
+		w.fail("%v is formatted in %s, where a volume with the only replica of a partition is not mounted", n, dir)
 	}
 	w.excuse(notInFstab)
 	delete(n.unmounted, dir)

@@ -46,6 +46,7 @@ func (w *world) failToStart(n *node) {
 	for _, dir := range n.logDirs {
 		v := n.volumes[dir]
 		v.recoveryPoints = offsetCheckpoint{written: time.Now()}
+		v.cleared = false
 		v.locked = false
 		v.written = false
 	}

@@ -3,12 +3,12 @@ package guards
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing/fstest"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -121,6 +121,8 @@ func (w *world) writeVolume(n *node, v *volume, path string) {
 	if v.clusterID != "" {
 		writeFile(path, metaprops.FileName, fmt.Appendf(nil, "version=1\nnode.id=%d\ncluster.id=%s\ndirectory.id=%s\n",
 			n.id, v.clusterID, kafkaid.String(v.directoryID)))
+		formatted := time.Unix(1, 0) // before the lock file, which the same tick of a coarse clock would not show
+		must(os.Chtimes(filepath.Join(path, metaprops.FileName), formatted, formatted))
 		if w.kafka39 {
 			writeFile(path, checkpoint.BootstrapName, w.zeroCheckpoint(nil))
 		}
@@ -131,10 +133,13 @@ func (w *world) writeVolume(n *node, v *volume, path string) {
 	if v.cleanEpoch != noBrokerEpoch {
 		writeFile(path, cleanShutdownName, fmt.Appendf(nil, `{"version":0,"brokerEpoch":%d}`, v.cleanEpoch))
 	}
-	for _, name := range slices.AppendSeq(slices.Clone(v.deleted), maps.Keys(v.replicas)) {
+	for _, name := range v.deleted {
 		must(os.Mkdir(filepath.Join(path, name), 0o755))
 	}
-	if v.hasRun && n.broker && v != n.volumes[n.metadataDir] {
+	for name, r := range v.replicas {
+		r.writeFiles(filepath.Join(path, name))
+	}
+	if v.hasRun && !v.cleared && n.broker && v != n.volumes[n.metadataDir] {
 		v.highWatermarks.write(path, "replication-offset-checkpoint")
 		v.recoveryPoints.write(path, "recovery-point-offset-checkpoint")
 	}

@@ -33,6 +33,7 @@ func init() { // some fixes refer to the tables
 		newFix("mount", `\bmount(ed)?\b`, onNode((*world).mount)),
 		newFix("change the owner", `chown -R|give user id`, (*world).changeOwner),
 		newFix("delete a file", `rm -f`, (*world).deleteFile),
+		newFix("write partition.metadata", printedTopicID.String(), (*world).writeTopicIDs),
 		newFix("permission", `permission`, onNode((*world).grantPermissions)),
 		newFix("change node.id", `node\.id`, onNode((*world).removeTwin)),
 		newFix("correct the list", `controller\.quorum\.(voters|bootstrap\.servers)`, onNode((*world).restoreList)),
@@ -53,6 +54,7 @@ func init() { // some fixes refer to the tables
 		newFix("format one static voter", `run on one of the empty nodes`, (*world).formatStaticVoter),
 		newFix("disaster-recovery.md", `docs/disaster-recovery\.md`, onCluster((*world).recoverLostMajority)),
 		newFix("give up what no replica has", `only if no other replica has the data`, (*world).giveUpIfNoData),
+		newFix("give up a lost disk", `only if that disk is lost, give up`, (*world).giveUpDisk),
 		newFix("copy for the quorum", printedAtRisk.String(), (*world).copyForQuorum),
 		newFix("accept the loss for the quorum", printedForQuorum.String(), (*world).acceptForQuorum),
 	}

@@ -32,6 +32,10 @@ func TestKnownAccidents(t *testing.T) {
 		s.brokers = 3
 		s.replicas = 3
 	})
+	unreplicated := with(three, func(s *shape) {
+		s.brokers = 1
+		s.replicas = 1
+	})
 	production := shape{
 		voters: 3, combined: true, replicas: 3, dataDisks: 1, minISR: 2, minISRFrom: inFiles, elr: true,
 	}
@@ -178,6 +182,17 @@ func TestKnownAccidents(t *testing.T) {
 			scenario{with(sixMachines, func(s *shape) { s.strictBroker = 12 }), nil, question{kind: askBootstrap}},
 			"fix: raise the minimum"},
 		{"a volume is not mounted", scenario{three, []accident{after(diskUnmounted, 11)}, boot}, "fix: mount"},
+		{"a volume with only replicas is not mounted, and not in /etc/fstab",
+			scenario{unreplicated, []accident{after(dataDiskGone, 11)}, boot}, "fix: mount"},
+		{"a disk with only replicas is lost",
+			scenario{unreplicated, []accident{{kind: dataDiskGone, node: 11, variant: true}}, boot}, "fix: give up a lost disk"},
+		{"the only replica loses partition.metadata",
+			scenario{unreplicated, []accident{after(topicIDRemoved, 11)}, boot}, "fix: write partition.metadata"},
+		{"the last replica in sync loses partition.metadata",
+			scenario{three, []accident{after(hostDead, 12), after(topicIDRemoved, 11)}, boot},
+			"fix: write partition.metadata"},
+		{"the last replica in sync crashes, and keeps only meta.properties",
+			scenario{three, []accident{after(hostDead, 12), after(filesRemoved, 11)}, boot}, "plan: an election is run"},
 		{"a voter is deaf",
 			scenario{three, []accident{after(nodeDeaf, 3)}, question{kind: askHealth}}, "status: no"},
 		{"a stale broker is asked about itself",

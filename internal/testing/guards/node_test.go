@@ -29,8 +29,10 @@ type volume struct {
 
 	replicas       map[string]*replica // by the name of the partition
 	deleted        []string            // the directories of replicas that Kafka has renamed
+	strays         map[string]*replica // Kafka has renamed them for lack of a topic id, but keeps their records
 	highWatermarks offsetCheckpoint
 	recoveryPoints offsetCheckpoint
+	cleared        bool // the operator has deleted both checkpoints, and no server has started since
 
 	cleanEpoch int64 // the broker epoch that a clean shutdown has left
 	hasRun     bool  // a server has run on it
@@ -39,7 +41,9 @@ type volume struct {
 	written bool // the real directory has this state, and perhaps more files from the shipping code
 }
 
-func newVolume() *volume { return &volume{replicas: map[string]*replica{}, cleanEpoch: noBrokerEpoch} }
+func newVolume() *volume {
+	return &volume{replicas: map[string]*replica{}, strays: map[string]*replica{}, cleanEpoch: noBrokerEpoch}
+}
 
 // power is the state of a node's machine and process.
 type power int

@@ -270,15 +270,14 @@ func (w *world) runPartition(l *leadership, image *metadata.Image, p partition, 
 func (w *world) checkPartitionLeader(p partition, leader *replica) {
 	for _, n := range w.nodes {
 		for _, v := range n.survivingVolumes() {
-			if v.replica(p) == nil {
-				continue
-			}
-			lacking := v.replica(p).last.promisesBeyond(leader.last)
-			if lacking != nil {
-				w.recordsLost(p, n, lacking)
-			}
-			for _, m := range lacking {
-				m.promised = false
+			for _, kept := range v.copiesOf(p) {
+				lacking := kept.last.promisesBeyond(leader.last)
+				if lacking != nil {
+					w.recordsLost(p, n, lacking)
+				}
+				for _, m := range lacking {
+					m.promised = false
+				}
 			}
 		}
 	}

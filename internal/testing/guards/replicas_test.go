@@ -56,6 +56,8 @@ type replica struct {
 	ledEpoch int32
 	refills  bool // it stands in place of a lost replica, and has not copied a leader yet
 	cut      bool // a power failure has taken its newest records, and it has not copied a leader yet
+
+	withoutID bool // it has lost partition.metadata
 }
 
 const noEpoch = -1
@@ -152,5 +154,6 @@ func (w *world) copyReplica(p partition, source, target *node) {
 	v := target.volumes[target.logDirs[max(slices.IndexFunc(target.logDirs, isNew), 0)]]
 	v.replicas[p.name] = new(*source.replica(p))
 	v.replicas[p.name].ledEpoch = noEpoch
+	v.replicas[p.name].withoutID = false
 	v.written = false
 }

@@ -88,6 +88,9 @@ const (
 	fileFaulty        accidentKind = "file faulty"                     // the node had stopped cleanly
 	kafkaUpgraded     accidentKind = "Kafka upgraded"                  // accident.disk is the novelty
 	replicaRemoved    accidentKind = "replica removed"                 // the node had stopped cleanly
+	topicIDRemoved    accidentKind = "partition.metadata removed"      // the node had stopped cleanly
+	dataDiskGone      accidentKind = "disk of a replica gone"          // it is lost, and not only unmounted
+	filesRemoved      accidentKind = "rm -rf *-*"                      // the node had stopped cleanly
 	startFailed       accidentKind = "Kafka starts and gives up"       // the node had stopped cleanly
 	topicRecreated    accidentKind = "topic deleted and created again" // no power cut follows
 	reassignedAndBack accidentKind = "replica reassigned and back"     // no power cut follows
@@ -282,6 +285,7 @@ var likelyAccidents = map[questionKind][]accidentKind{
 		listEdited, idCopied, hostDead, hostDead, hostDead, nodeDeaf, nodeStale, powerCut, votersLost, refused, ignored,
 		machineLost, nameFails, replicaRemoved, replicaRemoved, topicRecreated, reassignedAndBack,
 		oldSnapshotLost, fileFaulty, fileFaulty, kafkaUpgraded, kafkaUpgraded, kafkaUpgraded, startFailed,
+		dataDiskGone, dataDiskGone, topicIDRemoved, topicIDRemoved, filesRemoved, filesRemoved,
 	},
 	askRestart: {
 		topicRecreated, topicRecreated, reassignedAndBack, reassignedAndBack, nodeRestarted, nodeKilled, oldSnapshotLost,

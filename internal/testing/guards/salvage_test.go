@@ -1,0 +1,128 @@
+package guards
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/storage/raftlog"
+)
+
+// This file has the accidents that take only some files or disks of a broker, and their ways out.
+
+// writeFiles writes the directory of a replica. Kafka may put off partition.metadata until the first record.
+func (r *replica) writeFiles(path string) {
+	must(os.Mkdir(path, 0o755))
+	if r.last == nil {
+		return
+	}
+	writeFile(path, segmentName(0), []byte("records"))
+	if !r.withoutID {
+		writeFile(path, raftlog.PartitionMetadataName, []byte("version: 0\ntopic_id: "+kafkaid.String(r.topicID)))
+	}
+}
+
+// removeTopicID is an operator who deletes old files. The checkpoint still lists that replica.
+func (n *node) removeTopicID(p partition) {
+	v := n.volumeOf(p)
+	if v == nil || v.highWatermarks.replicas[p.name] != v.replica(p) || v.replica(p).last == nil {
+		return
+	}
+	v.replica(p).withoutID = true
+	v.written = false
+	n.wasWorking = false
+}
+
+// renameStrays is what a starting broker does with the replicas that lack their topic id.
+func (v *volume) renameStrays() {
+	for name, r := range v.replicas {
+		if r.withoutID {
+			v.strays[name] = r
+			delete(v.replicas, name)
+		}
+	}
+}
+
+// copiesOf returns a volume's replica of a partition and its stray copy, as far as it has them.
+func (v *volume) copiesOf(p partition) []*replica {
+	return slices.DeleteFunc([]*replica{v.replicas[p.name], v.strays[p.name]}, func(r *replica) bool {
+		return r == nil || r.topicID != p.topic.ID
+	})
+}
+
+var printedTopicID = regexp.MustCompile(`write these two lines to (.*):\nversion: 0\ntopic_id: (.*)`)
+
+// writeTopicIDs writes the printed files. Another id would hand the records to another topic, or lose them.
+func (w *world) writeTopicIDs(r refusal) (changed bool) {
+	for _, printed := range printedTopicID.FindAllStringSubmatch(r.text, -1) {
+		for _, dir := range r.node.logDirs {
+			v := r.node.volumes[dir]
+			for name, replica := range v.replicas {
+				if !strings.Contains(printed[1], w.path(r.node, dir)+"/"+name+"/") {
+					continue
+				}
+				if id := kafkaid.String(replica.topicID); printed[2] != id {
+					w.fail("%v is told to give %s the topic id %s, but it had %s", r.node, name, printed[2], id)
+				}
+				replica.withoutID = false
+				v.written = false
+				changed = true
+			}
+		}
+	}
+	return changed
+}
+
+// removeAllButProperties is rm -rf *-* in each directory of a broker. It spares a controller, whose log has its own
+// accident, and a broker that has left no hidden file by which a guard could tell it from a new one.
+func (n *node) removeAllButProperties() {
+	hasHiddenFile := n.metadata().locked || n.metadata().cleanEpoch != noBrokerEpoch
+	if n.controller || !hasHiddenFile {
+		return
+	}
+	for _, dir := range n.directories() {
+		v := n.volumes[dir]
+		v.removeLog()
+		clear(v.replicas)
+		clear(v.strays)
+		v.deleted = nil
+		v.highWatermarks = offsetCheckpoint{}
+		v.recoveryPoints = offsetCheckpoint{}
+		v.cleared = true
+	}
+	n.wasWorking = false
+}
+
+// takeDiskOf leaves an empty directory in place of the disk with a partition. /etc/fstab does not list that disk.
+func (n *node) takeDiskOf(p partition, isLost bool) {
+	i := slices.IndexFunc(n.logDirs, func(dir string) bool { return n.volumes[dir].replica(p) != nil })
+	switch {
+	case i < 0:
+	case isLost:
+		n.loseDisk(n.logDirs[i])
+	default:
+		n.unmount(n.logDirs[i], false)
+	}
+}
+
+// hasOnlyReplica reports whether a volume has records of a partition that has no other replica.
+func (w *world) hasOnlyReplica(v *volume) bool {
+	return slices.ContainsFunc(slices.Collect(w.committedPartitions()), func(p partition) bool {
+		return p.Replicas.Len() == 1 && v.replica(p) != nil && v.replica(p).last != nil
+	})
+}
+
+var printedMountPoint = regexp.MustCompile(`take (.*) out of log.dirs`)
+
+// giveUpDisk takes one of the ways out for a lost disk with only replicas. Neither may cost another partition records.
+func (w *world) giveUpDisk(r refusal) bool {
+	n := r.node
+	printed := printedMountPoint.FindStringSubmatch(r.text)
+	if printed == nil || oneIn(w.random, 2) {
+		return n.acceptLoss()
+	}
+	n.logDirs = slices.DeleteFunc(slices.Clone(n.logDirs), func(dir string) bool { return w.path(n, dir) == printed[1] })
+	return true
+}
