@@ -1,0 +1,147 @@
+//go:build interop
+
+package interop
+
+import (
+	"strings"
+	"testing"
+)
+
+// brokersWithOrders starts the Kafka brokers 2 and 3, which share the topic orders.
+func brokersWithOrders(t *testing.T) (n, other *relaidNode) {
+	controller := quorumOf(t, t.TempDir(), 1)[0]
+	startAuto(t, controller, "--release-version", lab.kafka.version)
+	n = newRelaidNode(t, lab.kafka, 2, "broker", controller)
+	other = newRelaidNode(t, lab.kafka, 3, "broker", controller)
+	servers := startAll(t, autoKafka(lab.kafka), n.node, other.node)
+	n.running = servers[0]
+	other.running = servers[1]
+	n.createWithRecords("orders", "2:3,2:3")
+	return n, other
+}
+
+// createWithRecords creates a topic with one partition on each disk, and one record in each partition.
+func (n *relaidNode) createWithRecords(topic, assignment string) {
+	n.cluster().create(n.t, topic, "--replica-assignment "+assignment)
+	n.writeAndCount(2, topic)
+}
+
+// startHeld runs the boot line, which must wait for a reason before the server starts.
+func (n *relaidNode) startHeld(reason string) *server {
+	n.t.Helper()
+	n.running = autoKafka(n.release).start(n.t, n.node)
+	if line := n.running.wait(n.t, "^Waiting for "+reason+"|"+started); !strings.HasPrefix(line, "Waiting") {
+		n.t.Fatal("the broker has started")
+	}
+	return n.running
+}
+
+// TestAutoUnmountedOnlyReplica takes each way out for a disk that has the only replica of a partition.
+func TestAutoUnmountedOnlyReplica(t *testing.T) {
+	t.Parallel()
+	const reason = `the replicas of broker 2, .* is not formatted, and a missing disk has the only replica of single-\d$`
+	n, other := brokersWithOrders(t)
+	n.createWithRecords("single", "2,2")
+
+	n.stop()
+	for _, dir := range []string{"d1", "d2"} { // d1 also has the metadata
+		n.shell("mv " + dir + " volume && mkdir " + dir)
+		held := n.startHeld(reason)
+		held.wait(t, "check that the disk is mounted")
+		held.wait(t, "so restart it")
+		n.shell("rmdir " + dir + " && mv volume " + dir)
+		killServers(held)
+	}
+	n.start()
+	checkRecords(t, n.node, "single", 2)
+
+	loseD2 := func() *server {
+		n.cluster().waitPartitions(t, "orders in sync", func(p partition) bool {
+			return p.inSync() || strings.HasPrefix(p.name, "single")
+		})
+		n.stop()
+		n.shell("rm -r d2 && mkdir d2")
+		return n.startHeld(reason)
+	}
+	held := loseD2()
+	_, accept, _ := strings.Cut(held.wait(t, "only if that disk is lost"), "give up these records: ")
+	n.shell(strings.Replace(accept, "kstorage", `"`+lab.kstorage+`"`, 1))
+	killServers(held)
+	n.start()
+	checkRecords(t, n.node, "single", 1)
+
+	held = loseD2()
+	held.wait(t, "delete the topics")
+	other.cluster().tool(t, topicTool, "--delete --if-exists --topic single")
+	held.wait(t, started)
+	checkRecords(t, n.node, "orders", 2)
+
+	n.cluster().waitPartitions(t, "all replicas in sync", partition.inSync)
+	n.cluster().create(t, "single", "--replica-assignment 2,2,2,2") // both disks get some, whatever they have
+	n.writeAndCount(2, "single")
+	n.stop()
+	n.shell("rm -r d2 && mkdir d2")
+	held = n.startHeld(`the replicas of broker 2, .* the only replica of single-\d`)
+	held.wait(t, "take .*/d2 out of log.dirs")
+	n.set("log.dirs", "d1")
+	killServers(held)
+	n.start()
+	checkRecords(t, n.node, "orders", 2)
+}
+
+// TestAutoLostPartitionMetadata deletes the topic ids of a broker's partitions, and writes the printed lines.
+func TestAutoLostPartitionMetadata(t *testing.T) {
+	t.Parallel()
+	n, other := brokersWithOrders(t)
+	n.createWithRecords("single", "2,2")
+	loseAndRestore := func(topic string) {
+		t.Helper()
+		files := glob(t, n.dir(), "d?", topic+"-?", "partition.metadata")
+		removeFiles(t, files...)
+		held := n.startHeld("the replicas of broker 2, .* lack partition.metadata: " + topic + "-0, " + topic + "-1$")
+		named := held.wait(t, "write these two lines to")
+		lines := strings.TrimSpace(held.wait(t, "version: ")) + "\n" + strings.TrimSpace(held.wait(t, "topic_id: ")) + "\n"
+		for _, file := range files {
+			if !strings.Contains(named, file) {
+				t.Fatalf("%s is not named: %s", file, named)
+			}
+			writeFile(t, file, lines)
+		}
+		killServers(held)
+		n.start()
+		checkRecords(t, n.node, topic, 2)
+	}
+
+	n.stop()
+	loseAndRestore("single")
+
+	n.cluster().waitPartitions(t, "all replicas in sync", partition.inSync)
+	other.stop()
+	killServers(n.running)
+	loseAndRestore("orders")
+
+	// A replica that another broker leads is fetched again.
+	other.start()
+	n.cluster().waitPartitions(t, "all replicas in sync", partition.inSync)
+	n.stop()
+	n.shell("rm d?/orders-?/partition.metadata")
+	n.start()
+	n.cluster().waitPartitions(t, "all replicas in sync", partition.inSync)
+	other.stop()
+	checkRecords(t, n.node, "orders", 2)
+}
+
+// TestAutoCrashedBrokerWithOnlyProperties deletes the logs of the last replica in sync after a crash.
+func TestAutoCrashedBrokerWithOnlyProperties(t *testing.T) {
+	t.Parallel()
+	n, other := brokersWithOrders(t)
+	other.stop()
+	killServers(n.running)
+	n.shell("rm -rf d1/*-* d2/*-*")
+
+	other.start()
+	held := n.startHeld("other leaders: the empty broker 2 .*: orders-0, orders-1$")
+	electAsAdvised(t, held)
+	held.wait(t, started)
+	checkRecords(t, n.node, "orders", 2)
+}
