@@ -102,8 +102,8 @@ func TestReplacedAddresses(t *testing.T) {
 // requireStepAfterRepair requires that the step is refused for a reason, and works once the entries are advertised.
 func (s *siteWithoutDNS) requireStepAfterRepair(t *testing.T, reason string) {
 	for _, through := range []string{s.controllers(), "--bootstrap-server=" + networkIP(4) + ":9092"} {
-		s.upgrade(t, through, "--release-version=4.1").require(t, 0, "kraft.version=1 is left out.*"+reason)
-		s.upgrade(t, through, "--feature=kraft.version=1").require(t, 1, reason)
+		s.upgrade(t, through, "--release-version=4.1").require(t, 0, "(?s)kraft.version=1 is left out.*"+reason)
+		s.upgrade(t, through, "--feature=kraft.version=1").require(t, 1, "(?s)"+reason)
 	}
 	for i := range s.entries {
 		s.advertiseEntry(t, i)

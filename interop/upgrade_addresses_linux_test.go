@@ -56,33 +56,43 @@ func TestUpgradeKeepsTheQuorum(t *testing.T) {
 		s.upgrade(t, withFile, guide).require(t, 0, "kraft.version was upgraded to 1")
 	})
 
-	t.Run("one voter", func(t *testing.T) {
-		s := newSiteWithoutDNS(t, "4.4")
-		s.addLine(t, 0, example)
-		startBoth := func() {
-			s.start(t, 0)
-			s.start(t, ofBroker).wait(t, started)
-			requireBroker(t, s)
-		}
-		for _, i := range []int{0, ofBroker} {
-			s.addLine(t, i, "controller.quorum.voters=1@"+s.entries[0])
-			s.format(t, i, "--release-version", "4.3")
-		}
-		startBoth()
-		upgraded := s.upgrade(t, throughBroker, guide)
-		upgraded.require(t, 0, leftOut+`localhost:9093 \(a loopback address\) instead of `+s.entries[0]+
-			".*First put .* into each broker's "+serversKey)
-		killServers(s.servers[0], s.servers[ofBroker])
-		startBoth()
+	const localhost = `localhost:9093 \(a loopback address\)`
+	listed := networkIP(1) + ":9093"
+	for name, c := range map[string]struct{ advertised, ownEntry, reason string }{
+		"one voter":                   {example, listed, localhost + " instead of " + listed},
+		"one voter with another name": {"advertised.listeners=CONTROLLER://kafka1:9093", listed, "kafka1:9093 instead of"},
+		"one voter that lists localhost": {
+			example, "localhost:9093", localhost + ".*node 4 may run on another machine"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSiteWithoutDNS(t, "4.4")
+			s.addLine(t, 0, c.advertised)
+			s.addLine(t, 0, "controller.quorum.voters=1@"+c.ownEntry)
+			s.addLine(t, ofBroker, "controller.quorum.voters=1@"+listed)
+			for _, i := range []int{0, ofBroker} {
+				s.format(t, i, "--release-version", "4.3")
+			}
+			startBoth := func() {
+				s.start(t, 0)
+				s.start(t, ofBroker).wait(t, started)
+				requireBroker(t, s)
+			}
+			startBoth()
+			for _, route := range []string{throughBroker, "--bootstrap-controller=" + listed} {
+				s.upgrade(t, route, guide).require(t, 0, leftOut+c.reason+".*first put .* into each broker's "+serversKey)
+			}
+			killServers(s.servers[0], s.servers[ofBroker])
+			startBoth()
 
-		s.addLine(t, ofBroker, serversKey+"="+s.entries[0]) // without it, the broker never finds the restarted voter
-		s.restart(t, ofBroker)
-		s.advertiseEntry(t, 0)
-		s.restart(t, 0)
-		requireBroker(t, s)
-		if again := s.upgrade(t, throughBroker, guide); again.exit != 0 || strings.Contains(again.stdout, "left out") {
-			t.Error(again)
-		}
-		s.restart(t, ofBroker)
-	})
+			s.addLine(t, ofBroker, serversKey+"="+listed) // without it, the broker never finds the restarted voter
+			s.restart(t, ofBroker)
+			s.advertiseEntry(t, 0)
+			s.restart(t, 0)
+			requireBroker(t, s)
+			if again := s.upgrade(t, throughBroker, guide); again.exit != 0 || strings.Contains(again.stdout, "left out") {
+				t.Error(again)
+			}
+			s.restart(t, ofBroker)
+		})
+	}
 }

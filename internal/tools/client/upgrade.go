@@ -38,16 +38,18 @@ func (f Features) ViewBeforeUpgrade(
 	v := c.newView()
 	v.Request = request
 	v.SetLevels(d.Levels, nil)
+	listsLoopback := false
 	if slices.ContainsFunc(levels, v.MakesDynamic) {
 		q, _ := c.Quorum().Describe(ctx)
 		v.SetLevels(d.Levels, q)
+		listsLoopback = q != nil && q.ListsLoopback()
 	}
 	needsNodes := slices.ContainsFunc(levels, v.EnablesELR) || v.NeedsRegistration(levels)
 	if !needsNodes && !slices.ContainsFunc(levels, v.MakesDynamic) {
 		return v, nil
 	}
 	survey := UpgradeSurvey("check the cluster before the upgrade")
-	survey.Registrations = needsNodes
+	survey.Registrations = needsNodes || (listsLoopback && request == health.WithRelease)
 	survey.Settings = needsNodes
 	full, _, err := survey.Run(ctx, c)
 	if err != nil {

@@ -18,7 +18,7 @@ func stepOf(request UpgradeRequest, entries, advertised string) DynamicStep {
 		return addresses
 	}
 	return DynamicStep{Request: request, LeaderID: 1, Listener: "CONTROLLER", Entries: byID(entries),
-		Advertised: evidence.Of(byID(advertised))}
+		Advertised: evidence.Of(byID(advertised)), Elsewhere: evidence.Of[[]int32](nil)}
 }
 
 func TestStepWithAddressesThatNameNoMachine(t *testing.T) {
@@ -57,9 +57,9 @@ func TestAdviceTakesNoExampleFromTheLeadersEntry(t *testing.T) {
 		"x:1 y:1 z:1": "CONTROLLER://b:1 for voter 2",
 		"x:1 b:1 c:1": "CONTROLLER://HOST:PORT",
 	} {
-		want := "take the address by which the other nodes list it in controller.quorum.voters. Write that into its " +
-			"advertised.listeners, beside its other listeners, as in " + example + ". Then restart one voter at a time, " +
-			"and wait ten seconds after the last restart. If Kafka's image refuses that setting, see docs/dynamic-quorum.md"
+		want := "take the address by which the other nodes list it in controller.quorum.voters, and write that into its " +
+			"advertised.listeners, beside its other listeners, as in " + example + "\nthen restart one voter at a time, " +
+			"and wait ten seconds after the last restart\nif Kafka's image refuses that setting, see docs/dynamic-quorum.md"
 		if got := stepOf(WithRelease, "private:1 b:1 c:1", advertised).Obstacle(); !strings.HasSuffix(got, want) {
 			t.Errorf("%s: %q", advertised, got)
 		}
@@ -82,7 +82,7 @@ func TestStepWithUnseenAddresses(t *testing.T) {
 		lastWithout, firstWith features.MetadataVersion = 14, 15 // 3.6-IV2 and 3.7-IV0
 
 		repeat     = "once that level is reached, repeat the upgrade"
-		otherRoute = "with --config NODE1.properties, or with --bootstrap-controller a:1"
+		otherRoute = "with --config NODE1.properties\nor with --bootstrap-controller a:1"
 	)
 	for name, c := range map[string]struct {
 		request UpgradeRequest
@@ -109,6 +109,52 @@ func TestStepWithUnseenAddresses(t *testing.T) {
 		advice := why + strings.Join(Consequences(v, []features.Level{step}), "")
 		if strings.Contains(advice, "--bootstrap-controller") != (c.present == firstWith) {
 			t.Errorf("%s: controllers serve clients only from 3.7-IV0 on: %q", name, advice)
+		}
+	}
+}
+
+func TestReleaseReplacesNoHostWithAnother(t *testing.T) {
+	for advertised, isLeftOut := range map[string]bool{
+		"c.d:1": false, "C.D:1": false, "c.d.svc:1": false, "e:1": true, "10.0.0.1:1": true, "c.d:2": true,
+	} {
+		if got := stepOf(WithRelease, "c.d:1", advertised).Obstacle(); (got != "") != isLeftOut {
+			t.Errorf("%s: %q", advertised, got)
+		}
+		if got := stepOf(ByName, "c.d:1", advertised).Obstacle(); got != "" {
+			t.Errorf("%s, by name: %q", advertised, got)
+		}
+	}
+}
+
+func TestLoopbackListNeedsAllNodesOnLoopback(t *testing.T) {
+	for name, c := range map[string]struct {
+		ofVoter, ofOther Node
+		seesAllBrokers   bool
+		doubt            string
+	}{
+		"no other address":  {seesAllBrokers: true},
+		"a combined voter":  {ofVoter: Node{BrokerAddress: evidence.Of("a:2")}, seesAllBrokers: true},
+		"a local broker":    {ofOther: Node{BrokerAddress: evidence.Of("127.0.0.1:2")}, seesAllBrokers: true},
+		"a named broker":    {ofOther: Node{BrokerAddress: evidence.Of("b:2")}, doubt: "node 2 may run on another"},
+		"a second listener": {ofOther: Node{BrokerListeners: []string{"localhost:2", "b:3"}}, doubt: "node 2 may run"},
+		"a controller":      {ofOther: Node{ControllerAddress: evidence.Of("b:1")}, doubt: "node 2 may run"},
+		"unseen brokers":    {doubt: "cannot see all brokers"},
+	} {
+		v := cluster{voters: ids(1)}.view()
+		c.ofVoter.ID, c.ofOther.ID = 1, 2
+		v.Nodes = map[int32]*Node{1: &c.ofVoter, 2: &c.ofOther}
+		v.HasFencedBrokers = evidence.Is(c.seesAllBrokers)
+		for _, advertised := range []evidence.Value[Advertised]{evidence.Of(Advertised{1: "localhost:1"}), {}} {
+			step := stepOf(WithRelease, "localhost:1", "")
+			step.Advertised = advertised
+			step.Elsewhere = v.NodesElsewhere(v.Watch.Last)
+			if got := v.JudgeStep(step); !strings.Contains(got, c.doubt) || (got == "") != (c.doubt == "") {
+				t.Errorf("%s, with %v: %q", name, advertised, got)
+			}
+			step.Request = ByName
+			if got := v.JudgeStep(step); got != "" {
+				t.Errorf("%s, by name: %q", name, got)
+			}
 		}
 	}
 }
