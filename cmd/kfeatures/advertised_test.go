@@ -295,7 +295,7 @@ func TestJoiningControllerThatLeavesTheList(t *testing.T) {
 
 // Without a leader, the command cannot see that the quorum is dynamic already.
 func TestDynamicQuorumIsNotCalledStatic(t *testing.T) {
-	const upgrade = "upgrade --release-version 4.4 --timeout 10s"
+	const upgrade = makeDynamic + " --timeout 10s"
 	withShippedVoters(t, threeMachines, threeMachines, func(t *testing.T, q *realQuorum) {
 		q.format(features.Baseline)
 		q.startAll()

@@ -111,6 +111,9 @@ func (s *session) planText(plan *health.Plan, command string) string {
 	fmt.Fprintln(w, "\nFEATURE\tPRESENT\tNEW\tONE-WAY")
 	for _, c := range plan.Features {
 		next := levelText(c.Name, c.NewLevel)
+		if c.Undecided {
+			next = "undecided"
+		}
 		oneWay := "no"
 		switch {
 		case c.NewLevel == c.Level:

@@ -19,6 +19,13 @@ type levelUpdate struct {
 	wanted  []features.Level
 	leftOut []health.LeftOut // of a release; they are not in wanted
 	client.Outcome
+
+	isStepUndecided bool // a dry run cannot tell whether the upgrade would raise kraft.version
+}
+
+// isUndecided reports whether the leader's acceptance of a level does not promise that level.
+func (u levelUpdate) isUndecided(l features.Level, refusal error) bool {
+	return u.isStepUndecided && l.Name == features.KRaftVersionName && refusal == nil
 }
 
 // undecided returns an update that has failed before it was sent.
@@ -36,6 +43,10 @@ func (s *session) report(ctx context.Context, o *changeOptions, cluster *client.
 	var out strings.Builder
 	failed := 0
 	for i, l := range wanted {
+		if u.isUndecided(l, refused[i]) {
+			out.WriteString(l.Name + " is undecided.\n")
+			continue
+		}
 		out.WriteString(outcomeLine(s.Command, l, o.dryRun.On, refused[i]))
 		if refused[i] != nil {
 			failed++
@@ -43,6 +54,9 @@ func (s *session) report(ctx context.Context, o *changeOptions, cluster *client.
 	}
 	out.WriteString(leftOutText(u.leftOut, o.dryRun.On))
 	document := s.updateDocument(o, wanted, refused, u.leftOut)
+	for i, l := range wanted {
+		document.Features[i].Undecided = u.isUndecided(l, refused[i])
+	}
 	if failed > 0 {
 		fixes := u.waysOut()
 		if fix := s.fixRefusal(ctx, o, cluster, u); fix != "" {
@@ -76,7 +90,8 @@ func (s *session) report(ctx context.Context, o *changeOptions, cluster *client.
 // hintChanges tells a person what a successful update has done. Kafka's lines say "was upgraded" of each level in the
 // request, even if the cluster had it already.
 func (s *session) hintChanges(o *changeOptions, u levelUpdate) {
-	s.Hint(changesText(u.before, u.wanted, o.dryRun.On))
+	decided := slices.DeleteFunc(slices.Clone(u.wanted), func(l features.Level) bool { return u.isUndecided(l, nil) })
+	s.Hint(changesText(u.before, decided, o.dryRun.On))
 	if client.DropsClusterID(u.before, u.wanted) && !o.wait.On && !o.dryRun.On {
 		s.Hint("Nodes that are down are not converted for Kafka yet. To wait for all nodes, repeat this with --wait.")
 	}

@@ -41,6 +41,8 @@ type featureResult struct {
 	Name  string `json:"name"`
 	Level int16  `json:"level"`
 	Error string `json:"error,omitempty"`
+
+	Undecided bool `json:"undecided,omitempty"` // only in a dry run: the upgrade may leave the level out
 }
 
 func (s *session) updateDocument(

@@ -65,7 +65,7 @@ func (f Features) ViewBeforeUpgrade(
 type Raise struct {
 	Levels       []features.Level
 	ValidateOnly bool
-	Warn         func(string) // is called if the step to a dynamic quorum needs another warning than the view shows
+	Warn         func(string) // gets the warning of the step to a dynamic quorum, unless the view has shown it
 	// OnStore, if set, is called when the cluster has got the brokers' min.insync.replicas, before the levels are sent.
 	// With ValidateOnly, the cluster has only validated the value.
 	OnStore func(minISR int)
@@ -138,7 +138,8 @@ func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome)
 		if why != "" {
 			return r.holdBack(ctx, f, v, i, why)
 		}
-		if warning := v.StepWarning(current, r.Levels[i]); warning != v.StepWarning(v.Step, r.Levels[i]) {
+		warning := v.StepWarning(current, r.Levels[i])
+		if v.WarnsOfStepLate() || warning != v.StepWarning(v.Step, r.Levels[i]) {
 			r.Warn(warning)
 		}
 	}

@@ -96,6 +96,16 @@ func addressChange(r addressing.Replacement, failure string) string {
 	return text
 }
 
+// undecidedWarning is for a preview of a step for which IsUndecided holds.
+func (v *View) undecidedWarning(l features.Level) string {
+	why := "this command has not seen the addresses of all voters"
+	if v.Step.Postponed {
+		why = fmt.Sprintf("the voters show their addresses only from %v on", ControllerRegistration)
+	}
+	return fmt.Sprintf("%v is undecided, because %s. The upgrade raises it only if it sees that they are safe, and "+
+		"that cannot be undone", l, why)
+}
+
 // StepWarning returns the warning for a step without an obstacle. It names the addresses that change.
 func (v *View) StepWarning(s DynamicStep, l features.Level) string {
 	oneWay := l.String() + " cannot be undone: it makes the static quorum dynamic"
