@@ -42,10 +42,13 @@ func sharing(address string, voters []int32) string {
 	return fmt.Sprintf("the %s advertise the same address, %s", problem.Named("voter", voters), address)
 }
 
-// conflict adds the effects on a static quorum, and the way out, to a result of sharing.
+// fixSharing is the way out of a conflict.
+const fixSharing = "give each its own address in advertised.listeners, and restart them one at a time"
+
+// conflict adds the effects on a static quorum to a result of sharing.
 func conflict(shared string) string {
 	return shared + ", so a broker of Kafka 4.2 or newer can lose the leader, and as a dynamic quorum they may never " +
-		"elect a leader again; give each its own address in advertised.listeners, and restart them one at a time"
+		"elect a leader again"
 }
 
 // sharedAddressWarnings warns if several voters advertise one address on their first controller listener.
@@ -54,7 +57,7 @@ func (v *View) sharedAddressWarnings() []string {
 	if !q.Dynamic() {
 		advertised, _ := v.Advertised.Get()
 		if shared := sharing(addressing.Shared(advertised)); shared != "" {
-			return []string{conflict(shared)}
+			return []string{conflict(shared) + "; " + fixSharing}
 		}
 		return nil
 	}
