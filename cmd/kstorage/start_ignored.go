@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 
 	"kstorage/internal/base/disk"
@@ -10,13 +9,12 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/tools/autoformat"
-	"kstorage/metaprops"
 )
 
 // ignoredInputs returns a warning for each variable, option and value that has no effect on this start. It must be
 // called before the start formats the node.
 func (s *session) ignoredInputs(o *startOptions, conf *config.Config) []string {
-	formatted := isFormatted(logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS))
+	formatted := logdir.IsFormatted(logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS))
 	warnings := s.ignoredClusterID(o, conf)
 	if !formatted { // otherwise the variables may have served an earlier format
 		warnings = append(warnings, s.ignoredVariables(o)...)
@@ -35,13 +33,6 @@ func (s *session) ignoredInputs(o *startOptions, conf *config.Config) []string {
 		warnings = append(warnings, reason+", so the setting has no effect; write its value")
 	}
 	return warnings
-}
-
-// isFormatted reports whether the metadata directory is formatted.
-func isFormatted(dirs metaprops.Ensemble) bool {
-	return slices.ContainsFunc(dirs.In(metaprops.Formatted), func(d metaprops.Dir) bool {
-		return d.Path == dirs.MetadataDir
-	})
 }
 
 // ignoredVariables warns of the variables with which format would write other files than start does.

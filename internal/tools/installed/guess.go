@@ -48,9 +48,9 @@ func (k *Kafka) NeedsOlderFiles() bool {
 	return k != nil && k.Release != nil && !k.Release.ReadsZeroCheckpoint()
 }
 
-// WarningIfUnused returns the warning for a format that does not write the files for k. It returns "" if k is nil, or
+// warningIfUnused returns the warning for a format that does not write the files for k. It returns "" if k is nil, or
 // if it starts on the files for features.Baseline.
-func (k *Kafka) WarningIfUnused() string {
+func (k *Kafka) warningIfUnused() string {
 	switch {
 	case k.NeedsOlderFiles():
 		return fmt.Sprintf("%s is of Kafka %v, but the node's files are not for that release; "+

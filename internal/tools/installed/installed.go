@@ -12,7 +12,9 @@
 // place shows which server will run. A jar in any other may be left from an earlier installation. But in an image of
 // Kafka whose jars are all too old, the server is too old as well.
 //
-// The package reads nothing but an fs.FS and the given variables. A directory that it cannot read has no jar.
+// The search reads nothing but an fs.FS and the given variables. A directory that it cannot read has no jar.
+//
+// The package also decides what format makes of a release that is only a guess. For that, it reads the log directories.
 package installed
 
 import (

@@ -1,4 +1,4 @@
-package main
+package installed
 
 import (
 	"fmt"
@@ -12,45 +12,50 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
-	"kstorage/internal/tools/installed"
 	"kstorage/metaprops"
 )
 
-// serverGuess is what format without --auto makes of an installed Kafka that may or may not be the node's server.
-type serverGuess struct {
-	release *features.Release // for which the files are written; nil if the installed one does not decide them
-	jar     string            // names that release
-	warning string            // set if the installed release would not start on the node's files
+// PlainGuess is what format without --auto makes of an installed Kafka that may or may not be the node's server. The
+// zero value stands for a call that needs no guess.
+type PlainGuess struct {
+	release         *features.Release // for which the files are written; nil if the installed one does not decide them
+	jar             string            // names that release
+	unusedWarning   string            // set if the installed release would not start on the node's files
+	protocolWarning string            // of WithoutOldProtocol
 }
 
-// mayGuess reports whether the call lets found decide the files. Kafka needs a cluster id, and a restore needs 4.4.
-func (o *formatOptions) mayGuess(found *installed.Kafka) bool {
-	return found.NeedsOlderFiles() && o.clusterID.IsSet() && !o.kafkaVersion.IsSet() && !o.restore.IsSet()
+// GuessForPlain completes the options of a call that does not name the server. mayDecide says that the call lets k
+// decide the files. k may be nil.
+func (k *Kafka) GuessForPlain(conf *config.Config, o format.Options, mayDecide bool) (format.Options, PlainGuess) {
+	g := k.guessFromDirectories(conf, o, mayDecide)
+	o.Server = g.release
+	o.UnknownServer = g.release == nil && k.warningIfUnused() != ""
+	o, g.protocolWarning = WithoutOldProtocol(o, conf)
+	return o, g
 }
 
-// guessServer is for a call that does not name the server. found is the installed Kafka, or nil.
-func guessServer(o *formatOptions, conf *config.Config, options format.Options, found *installed.Kafka) serverGuess {
-	warning := found.WarningIfUnused()
+func (k *Kafka) guessFromDirectories(conf *config.Config, options format.Options, mayDecide bool) PlainGuess {
+	warning := k.warningIfUnused()
 	if warning == "" {
-		return serverGuess{}
+		return PlainGuess{}
 	}
 	dirs := logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS)
 	// Any release starts on a new data disk, so the jar's level is kept out of it: the cluster may have left that behind.
-	filesDependOnServer := len(dirs.In(metaprops.Formatted)) == 0 || (conf.IsController && !isFormatted(dirs))
+	filesDependOnServer := len(dirs.In(metaprops.Formatted)) == 0 || (conf.IsController && !logdir.IsFormatted(dirs))
 	// Only older releases accept these options beside static voters, and a script repeats them before each start.
 	optionsDependOnServer := options.StaticVoters &&
 		(options.Standalone || options.InitialControllers != nil || options.NoInitialControllers)
-	if o.mayGuess(found) && (filesDependOnServer || optionsDependOnServer) {
-		if release, _ := found.GuessServer(options); release != nil { // the warning stands for the error
-			return serverGuess{release: release, jar: found.Jar}
+	if mayDecide && (filesDependOnServer || optionsDependOnServer) {
+		if release, _ := k.GuessServer(options); release != nil { // the warning stands for the error
+			return PlainGuess{release: release, jar: k.Jar}
 		}
 	}
 	files, _ := storedlog.ReadBootstrapFiles(dirs) // the server reports a file that cannot be read
 	needsBaseline := files.Zero != nil && len(files.Zero.Features) > 0
 	if filesDependOnServer || needsBaseline {
-		return serverGuess{warning: warning}
+		return PlainGuess{unusedWarning: warning}
 	}
-	return serverGuess{}
+	return PlainGuess{}
 }
 
 // createsCluster reports whether the plan's levels may become those of a new cluster.
@@ -58,9 +63,9 @@ func createsCluster(o format.Options, plan *format.Plan) bool {
 	return o.Controller && !o.NoInitialControllers && len(plan.Formatted) == 0
 }
 
-// checkMinInSync refuses a guess that would cost a newer server the min.insync.replicas of a dedicated controller. That
+// CheckMinInSync refuses a guess that would cost a newer server the min.insync.replicas of a dedicated controller. That
 // value reaches the brokers only with eligible leader replicas, which a new cluster has from Kafka 4.1 on.
-func (g serverGuess) checkMinInSync(conf *config.Config, o format.Options, plan *format.Plan) error {
+func (g PlainGuess) CheckMinInSync(conf *config.Config, o format.Options, plan *format.Plan) error {
 	const key = "min.insync.replicas"
 	isELR := func(l features.Level) bool { return l.Name == metadata.EligibleReplicasFeature }
 	guessLacksELR := g.release != nil && plan.DefaultVersion &&
@@ -78,8 +83,19 @@ func (g serverGuess) checkMinInSync(conf *config.Config, o format.Options, plan 
 	}
 }
 
-// notice says for which release the files are. It is "" unless the guess has decided any.
-func (g serverGuess) notice(conf *config.Config, o format.Options, plan *format.Plan) string {
+// Warnings returns what the operator must know of the guess before the plan is applied.
+func (g PlainGuess) Warnings(o format.Options, plan *format.Plan) (texts []string) {
+	if g.unusedWarning != "" {
+		texts = append(texts, g.unusedWarning)
+	}
+	if g.protocolWarning != "" && plan.DefaultVersion && createsCluster(o, plan) {
+		texts = append(texts, g.protocolWarning)
+	}
+	return texts
+}
+
+// Notice says for which release the files are. It is "" unless the guess has decided any.
+func (g PlainGuess) Notice(conf *config.Config, o format.Options, plan *format.Plan) string {
 	if g.release == nil || len(plan.Format) == 0 {
 		return ""
 	}
