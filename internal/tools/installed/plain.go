@@ -21,7 +21,7 @@ type PlainGuess struct {
 	release         *features.Release // for which the files are written; nil if the installed one does not decide them
 	jar             string            // names that release
 	unusedWarning   string            // set if the installed release would not start on the node's files
-	protocolWarning string            // of WithoutOldProtocol
+	protocolWarning string            // of withoutOldProtocol
 }
 
 // GuessForPlain completes the options of a call that does not name the server. mayDecide says that the call lets k
@@ -30,7 +30,7 @@ func (k *Kafka) GuessForPlain(conf *config.Config, o format.Options, mayDecide b
 	g := k.guessFromDirectories(conf, o, mayDecide)
 	o.Server = g.release
 	o.UnknownServer = g.release == nil && k.warningIfUnused() != ""
-	o, g.protocolWarning = WithoutOldProtocol(o, conf)
+	o, g.protocolWarning = withoutOldProtocol(o, conf)
 	return o, g
 }
 
@@ -88,7 +88,7 @@ func (g PlainGuess) Warnings(o format.Options, plan *format.Plan) (texts []strin
 	if g.unusedWarning != "" {
 		texts = append(texts, g.unusedWarning)
 	}
-	if g.protocolWarning != "" && plan.DefaultVersion && createsCluster(o, plan) {
+	if g.protocolWarning != "" && createsCluster(o, plan) {
 		texts = append(texts, g.protocolWarning)
 	}
 	return texts
