@@ -175,6 +175,7 @@ func TestProviderOfTrustStoreIsAskedAgain(t *testing.T) {
 		time.Sleep(time.Minute)
 		q.checkServed("while the provider fails", client, false, false, false)
 		q.checkLogs("A config provider of the dynamic settings has failed", 1)
+		time.Sleep(time.Second) // until the refused client is logged
 		before := fmt.Sprint(&q.voters[0].log)
 		time.Sleep(time.Minute)
 		if added := strings.TrimPrefix(fmt.Sprint(&q.voters[0].log), before); strings.Contains(added, "level=WARN") {
