@@ -51,33 +51,51 @@ func formatBesideJar(t *testing.T, version string) {
 // TestMinInSyncOnlyOnBrokers follows a guide that puts min.insync.replicas=2 only into the files of the brokers.
 func TestMinInSyncOnlyOnBrokers(t *testing.T) {
 	t.Parallel()
-	for _, e := range []engine{ofKafka, ofKstorage} {
-		t.Run(e.name, func(t *testing.T) {
+	for _, c := range []struct {
+		engine
+		brokers []int // they join at once
+	}{{ofKafka, []int{2, 3, 4}}, {ofKstorage, []int{2}}} {
+		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
 			controller := quorumOf(t, dir, 1)[0]
 			byKstorage.format(t, controller, "--standalone")
-			startAll(t, e, controller)
+			startAll(t, c.engine, controller)
 			newBroker := func(id int, settings ...string) *node {
 				return newNode(t, dir, id, "broker", []string{"d1"}, settings...).write(t, bootstrapServers(controller))
 			}
-			if r := byKstorage.run(t, newBroker(2), "format", "--auto"); r.exit != 0 || strings.Contains(r.stderr, "WARNING") {
+			if r := byKstorage.run(t, newBroker(5), "format", "--auto"); r.exit != 0 || strings.Contains(r.stderr, "WARNING") {
 				t.Fatalf("without the line: %v", r)
 			}
+			strictest := newBroker(6, "min.insync.replicas=4")
+			dry := byKstorage.run(t, strictest, "format", "--auto", "--dry-run") // a stored 4 would stay
 
-			broker := newBroker(3, minISR)
-			s := autoKafka(lab.kafka).start(t, broker)
-			if line := s.wait(t, "^Waiting for the cluster|^The node joins"); !strings.Contains(line, minISR) {
-				t.Fatalf("the broker does not wait: %s", line)
+			var servers []*server
+			for _, id := range c.brokers {
+				servers = append(servers, autoKafka(lab.kafka).start(t, newBroker(id, minISR)))
 			}
-			fix := printedConfigs.FindStringSubmatch(s.wait(t, printedConfigs.String()))
-			mustKafkaTool(t, configTool, strings.Fields(fix[1])...)
-			s.wait(t, started)
-			c := &brokerCluster{admin: []string{"--bootstrap-server", broker.brokerAddress()}}
-			c.create(t, "orders", "--partitions 1 --replication-factor 1")
-			c.shows(t, " "+minISR+" ", true, configTool, "--describe --all --topic orders")
+			for _, s := range servers {
+				if line := s.wait(t, "^Waiting for the cluster|^WARNING|^The node joins"); !strings.Contains(line, "joins") {
+					t.Fatalf("broker %d does not simply join: %s", s.node.id, line)
+				}
+				s.wait(t, started)
+			}
+			dry.require(t, 0, "this broker would store its min.insync.replicas=4")
+			cluster := &brokerCluster{admin: []string{"--bootstrap-server", servers[0].node.brokerAddress()}}
+			cluster.shows(t, " "+minISR+" ", true, configTool, "--describe --entity-type brokers --entity-default")
 
-			byKstorage.run(t, newBroker(4, "min.insync.replicas=3"), "format", "--auto").
-				require(t, 0, `WARNING: min.insync.replicas=3 .* the cluster has 2 `)
+			// Brokers have registered, so a later one leaves the change to the operator.
+			later := newBroker(7, "min.insync.replicas=3")
+			s := runServer(t, later, exec.Command(lab.kstorage, "format", "--auto", "-c", later.config, "--timeout", "4m"))
+			s.wait(t, "^Waiting for the cluster to get min.insync.replicas=3")
+			fix := printedConfigs.FindStringSubmatch(s.wait(t, printedConfigs.String()))
+			s.mayEnd.Store(true)
+			mustKafkaTool(t, configTool, strings.Fields(fix[1])...)
+			s.wait(t, "^The node joins")
+			cluster.create(t, "orders", "--partitions 1 --replication-factor 1")
+			cluster.shows(t, " min.insync.replicas=3 ", true, configTool, "--describe --all --topic orders")
+
+			byKstorage.run(t, strictest, "format", "--auto").
+				require(t, 0, `WARNING: min.insync.replicas=4 .* the cluster has 3 `)
 		})
 	}
 }

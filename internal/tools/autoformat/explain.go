@@ -31,6 +31,8 @@ var permissions = map[kmsg.Key]string{
 	kmsg.FetchSnapshot:   "CLUSTER_ACTION",
 	kmsg.DescribeQuorum:  "DESCRIBE",
 	kmsg.DescribeCluster: "ALTER",
+
+	kmsg.IncrementalAlterConfigs: "ALTER_CONFIGS",
 }
 
 // isDenied reports whether the node's user lacks a permission.

@@ -30,7 +30,7 @@ type Quorum struct {
 	DryRun   bool
 	Timeout  time.Duration
 	Waits    func(*problem.Problem) // as in Options
-	OnSlow   func(text string)      // is called, from several goroutines, if a controller is slow to respond
+	OnSlow   func(text string)      // takes notes, from several goroutines: of a slow controller, or a stored value
 	Dial     wire.DialFunc          // as in Options
 	Root     fs.FS                  // as in Options
 }
@@ -67,6 +67,9 @@ func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options,
 	}
 	n := &node{Options: Options{Config: q.Config, Format: o, DryRun: q.DryRun, Timeout: q.Timeout}, dirs: dirs}
 	err = q.guardBroker(ctx, n, completed)
+	if n.clusterChange != "" {
+		q.OnSlow(n.clusterChange)
+	}
 	completed.Warnings = append(completed.Warnings, n.warnings...)
 	return completed, err
 }

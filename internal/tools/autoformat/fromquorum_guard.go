@@ -54,8 +54,12 @@ func (q Quorum) awaitBroker(ctx context.Context, n *joiningNode) error {
 			n.warn("cannot see whether broker %d has lost replicas: %s", n.Config.NodeID, obstacle.Where)
 			return nil
 		}
+		if obstacle == nil && n.storesMinInSync(view) {
+			obstacle = n.storeMinInSync(ctx, &view)
+		}
 		if obstacle == nil {
-			n.warnOfMinInSync(view.image)
+			n.warnOfProtections(view)
+			n.warnOfMinInSync(view)
 			return n.giveUpReplicas(view)
 		}
 		if !waiter.wait(ctx, obstacle) {
@@ -93,7 +97,9 @@ func (n *joiningNode) readCluster(ctx context.Context) (clusterView, *problem.Pr
 		}
 		read := n.readAsServer(ctx, r)
 		if read.err == nil {
-			return newClusterView(r, read, n.Config.NodeID), nil
+			view := newClusterView(r, read, n.Config.NodeID)
+			view.protections = n.askProtections(ctx, read.leader)
+			return view, nil
 		}
 		failure = n.silentLeader(read, read.err)
 	}

@@ -324,11 +324,21 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 		m.postpone(m.joining.silentLeader(read, err))
 		return false, nil
 	}
-	if obstacle := m.joining.judgeJoin(view); obstacle != nil {
+	obstacle := m.joining.judgeJoin(view)
+	if obstacle == nil && m.joining.storesMinInSync(view) {
+		if err := m.joining.rehearseJoin(view, address); err != nil {
+			return false, err
+		}
+		obstacle = m.joining.storeMinInSync(ctx, &view)
+		if obstacle != nil && remote.Expired(ctx) {
+			obstacle = cmp.Or(m.obstacle, obstacle) // an earlier refusal explains the wait better than a cancellation
+		}
+	}
+	if obstacle != nil {
 		m.postpone(obstacle)
 		return false, nil
 	}
-	m.joining.warnOfDefaults(ctx, read.leader, view.image)
+	m.joining.warnOfDefaults(ctx, view)
 	m.result, err = m.joining.admit(view, address)
 	return err == nil, err
 }

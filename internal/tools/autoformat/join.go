@@ -143,6 +143,15 @@ func (n *joiningNode) join(view clusterView, address string) (Result, error) {
 	return r, nil
 }
 
+// rehearseJoin returns the error with which join would refuse the node, and changes nothing.
+func (n *joiningNode) rehearseJoin(view clusterView, address string) error {
+	dry := *n.node
+	dry.DryRun = true
+	dry.warnings = nil
+	_, err := (&joiningNode{node: &dry}).join(view, address)
+	return err
+}
+
 // serverAt returns the installed release if it can run at a level, or else fallback.
 func (n *joiningNode) serverAt(level features.MetadataVersion, fallback *features.Release) *features.Release {
 	if guess := n.Installed.Guess(); guess != nil && !isTooNew(level, guess, n.Format.Unstable) {
