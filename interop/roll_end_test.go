@@ -75,7 +75,7 @@ func rollAndKeepMinimum(t *testing.T) {
 	stopServers(t, c.servers[2])
 	newKafka.start(t, broker)
 	runReadmeLine(t, broker, statusLine).require(t, 0, "Healthy")
-	runReadmeLine(t, broker, upgradeLine).require(t, 0, `(?s)upgraded to 33.*replicas.version=1 is left out.*from 2 to 1`)
+	runReadmeLine(t, broker, upgradeLine).require(t, 0, `(?s)upgraded to 33.*min.insync.replicas=2 is now stored`)
 	runReadmeLine(t, controller, upgradeLine).require(t, 0, `(?s)nothing to upgrade.*Reported by every controller`)
 	runThrough(t, c.admin, "kfeatures upgrade --latest --at-least 4.4 --wait").require(t, 0, "Reported by every broker")
 	runThrough(t, c.admin, "kfeatures describe").require(t, 0, `kraft.version .*FinalizedVersionLevel: 0 `)

@@ -90,7 +90,7 @@ func TestPlanSecured(t *testing.T) {
 		return r
 	}
 	allow := func(acl string) {
-		admin.tool(t, aclTool, "--add --allow-principal User:alice "+acl)
+		admin.tool(t, aclTool, "--add --allow-principal User:alice "+strings.ReplaceAll(acl, "_", ""))
 		_, operation, _ := strings.Cut(acl, "--operation ")
 		admin.shows(t, "operation="+operation+",", true, aclTool, "--list "+strings.Split(acl, " --operation")[0])
 	}
@@ -110,15 +110,27 @@ func TestPlanSecured(t *testing.T) {
 	admin.shows(t, "permissionType=DENY", true, aclTool, "--list")
 	run(alice, "kstorage status --can-stop 4").require(t, 1, `(?s)cannot stop.*may not describe "ord\*"`)
 
-	run(admin.admin, "kfeatures plan").require(t, 0, `left out: it may weaken acks=all`)
-	run(toController, "kfeatures upgrade --release-version 4.4 --dry-run").require(t, 0, `broker 4 falls from 2 to 1`)
-	run(toController, "kfeatures upgrade --latest --wait").
-		require(t, 0, `(?s)left out: it weakens acks=all.*--entity-default --add-config min.insync.replicas=2,`)
-	admin.tool(t, configTool, "--alter --entity-type brokers --entity-default --add-config min.insync.replicas=2")
-	if r := run(toController, "kfeatures upgrade --feature eligible.leader.replicas.version=1"); r.exit != 0 ||
-		strings.Contains(r.stderr, "WARNING") {
-		t.Error("the advice does not end the warning")
-	}
+	run(admin.admin, "kfeatures plan").require(t, 0, `min.insync.replicas=2 would be stored`)
+	allow("--cluster --operation ALTER")
+	run(alice, "kfeatures upgrade --latest --wait").
+		require(t, 0, `(?s)replicas.version was left out.*DESCRIBE_CONFIGS and ALTER_CONFIGS permissions`)
+	run(alice, enableELR).require(t, 1, `DESCRIBE_CONFIGS and ALTER_CONFIGS permissions`)
+	allow("--cluster --operation DESCRIBE_CONFIGS")
+	run(alice, "kfeatures plan").require(t, 0, `(?s)would be left out.*the ALTER_CONFIGS permission`)
+	run(alice, enableELR).require(t, 1, `the ALTER_CONFIGS permission`)
+
+	// This user may not read the metadata log, so the controller shows it only the cluster's value.
+	withoutLog := append(controllerAdmin(controller), "--command-config", c.client(t, "unauthorized",
+		"security.protocol=SSL\nssl.keystore.type=PEM\nssl.keystore.location="+filepath.Join(c.dir, "unauthorized.pem")))
+	admin.tool(t, aclTool, "--add --allow-principal User:CN=unauthorized --cluster --operation ALTER "+
+		"--operation AlterConfigs")
+	run(withoutLog, enableELR).require(t, 1, `CLUSTER_ACTION`)
+	admin.shows(t, "min.insync.replicas", false, configTool, clusterWide)
+
+	allow("--cluster --operation ALTER_CONFIGS")
+	run(alice, enableELR+" --wait").require(t, 0, `min.insync.replicas=2 is now stored`)
+	run(alice, "kfeatures disable --feature eligible.leader.replicas.version").require(t, 0, `was disabled`)
+	run(withoutLog, enableELR).require(t, 0, `(?s)was upgraded to 1.*by the cluster's value, 2`)
 
 	servers[1].kill()
 	run(toController, "kstorage unregister 4").require(t, 1, `replicas of 2 partitions \(orders-0, orders-1\)`)

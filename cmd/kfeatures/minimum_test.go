@@ -290,7 +290,7 @@ func TestLoweredMinimumStays(t *testing.T) {
 
 func TestRefusedStoreLeavesTheFeatureOut(t *testing.T) {
 	for code, says := range map[*kerr.Error]string{
-		kerr.ClusterAuthorizationFailed: "give this user the ALTER_CONFIGS permission",
+		kerr.ClusterAuthorizationFailed: "a user with the ALTER_CONFIGS permission",
 		kerr.PolicyViolation:            "which the cluster refuses",
 	} {
 		for _, alsoValidation := range []bool{true, false} {
@@ -323,7 +323,7 @@ func TestUnreadableMinimumIsNotUnset(t *testing.T) {
 		q.run(guideLine).require(q.t, 0, elrLeftOut)
 		refused := q.run(enableELR)
 		q.requireState("", false)
-		refused.require(q.t, 1, "give this user the DESCRIBE_CONFIGS and ALTER_CONFIGS permissions")
+		refused.require(q.t, 1, "a user with the DESCRIBE_CONFIGS and ALTER_CONFIGS permissions")
 	})
 }
 
@@ -406,5 +406,27 @@ func TestBrokerThatGainsTheFeatureKeepsItsMinimum(t *testing.T) {
 		})
 		q.run(guideLine).require(q.t, 0, elrEnabled)
 		q.requireState("2", true)
+	})
+}
+
+func TestBrokerThatIsBehindHidesNoValue(t *testing.T) {
+	withBrokers(t, "2", "2", func(q *frontedQuorum) {
+		var outdated sync.Map // the first response for each resource
+		q.setIntercept(func(r kmsg.Request, forward func() kmsg.Response) kmsg.Response {
+			response := forward()
+			switch r := r.(type) {
+			case *kmsg.DescribeConfigsRequest:
+				first, _ := outdated.LoadOrStore(r.Resources[0].ResourceName, response)
+				return new(*first.(*kmsg.DescribeConfigsResponse))
+			case *kmsg.ApiVersionsRequest:
+				response.(*kmsg.ApiVersionsResponse).FinalizedFeaturesEpoch = 0
+			}
+			return response
+		})
+		outdated.Store("", &kmsg.DescribeConfigsResponse{Resources: make([]kmsg.DescribeConfigsResponseResource, 1)})
+		q.run("plan").require(q.t, 0, "would be stored")
+		q.setClusterValue(3)
+		q.run(guideLine).require(q.t, 1, "is behind in the metadata log")
+		q.requireState("3", false)
 	})
 }

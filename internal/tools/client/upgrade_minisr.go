@@ -163,7 +163,8 @@ func (s *surveyor) addClusterMinISR(ctx context.Context, n Node) {
 	v := s.view
 	ctx, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout))
 	defer cancel()
-	if v.DefaultMinISR.IsUnknown() { // the client has read neither the log nor the settings of a broker
+	// The value is unknown if the client has read neither the log nor the settings of a broker.
+	if v.DefaultMinISR.IsUnknown() && !v.ConfigsDenied {
 		value, err := s.cluster.askMinISR(ctx, v.Watch.Last, n)
 		switch {
 		case err == nil:

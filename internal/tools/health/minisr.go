@@ -129,8 +129,11 @@ func (v *View) minISRObstacle(l features.Level) string {
 	if m.others != nil {
 		return "it " + m.harm() + advice("choose the value N, and run", setValue, enable)
 	}
-	return "it " + m.harm() + v.adviceToSeeBrokers(l, m) +
-		advice("or choose one value N for all brokers, and run", setValue, enable)
+	why := "it " + m.harm() + v.adviceToSeeBrokers(l, m)
+	if v.DefaultMinISR.IsUnknown() { // setValue could replace a value that the cluster has
+		return why
+	}
+	return why + advice("or choose one value N for all brokers, and run", setValue, enable)
 }
 
 // adviceToSeeBrokers returns the way to a command that can read the value of each broker. That command is safe at any
@@ -156,8 +159,8 @@ func (v *View) adviceToSeeBrokers(l features.Level, m minimums) string {
 		return advice(condition+"ask a broker, with the settings of its clients",
 			broker.Kfeatures("upgrade", "--feature", l.String()))
 	case v.ConfigsDenied:
-		return advice(condition+"give this user the DESCRIBE_CONFIGS and ALTER_CONFIGS permissions on the cluster, and run",
-			enable)
+		const instruction = "run this as a user with the DESCRIBE_CONFIGS and ALTER_CONFIGS permissions on the cluster"
+		return advice(condition+instruction, enable)
 	}
 	return advice(condition+"run this on a machine that reaches all brokers", enable)
 }
@@ -184,7 +187,7 @@ func (v *View) StoreObstacle(l features.Level, r StoreRefusal) string {
 	needs := fmt.Sprintf("it needs the brokers' min.insync.replicas=%s as the cluster's value, ", value)
 	if r.Denied {
 		return needs + "which this user may not store" +
-			advice("give this user the ALTER_CONFIGS permission on the cluster, and run", v.enableCommand(l))
+			advice("run this as a user with the ALTER_CONFIGS permission on the cluster", v.enableCommand(l))
 	}
 	return needs + "which the cluster refuses: " + r.Reason +
 		advice("once the cluster accepts that value, run", v.enableCommand(l))

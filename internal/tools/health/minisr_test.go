@@ -101,9 +101,10 @@ func TestWayOutForTheMinimum(t *testing.T) {
 		"no permission to read": {nil, func(v *View) {
 			hideBroker(v)
 			v.ConfigsDenied = true
-		}, "DESCRIBE_CONFIGS and ALTER_CONFIGS permissions on the cluster, and run:" + enable + orSetN},
+			v.DefaultMinISR = evidence.Value[int]{}
+		}, "DESCRIBE_CONFIGS and ALTER_CONFIGS permissions on the cluster:" + enable},
 		"no permission to store": {nil, func(v *View) { v.StoreRefusal = &StoreRefusal{Denied: true} },
-			"\ngive this user the ALTER_CONFIGS permission on the cluster, and run:" + enable},
+			"\nrun this as a user with the ALTER_CONFIGS permission on the cluster:" + enable},
 		"a policy": {nil, func(v *View) { v.StoreRefusal = &StoreRefusal{Reason: "a reason"} },
 			"refuses: a reason\nonce the cluster accepts that value, run:" + enable},
 		"a broker's own value": {nil, func(v *View) {
