@@ -149,6 +149,7 @@ func TestLenientFailsOnlyTheListenerThatNeedsAnUnreadableSecret(t *testing.T) {
 // TestNeededSettingsAreComplete fails when a tool begins to name a setting whose problems are only warnings. The tool
 // would get the default in place of an invalid value.
 func TestNeededSettingsAreComplete(t *testing.T) {
+	readAsText := []string{"authorizer.class.name", "delete.topic.enable"} // with Plugin, which has no default
 	l := newLoader(Input{Lenient: true}, nil)
 	for _, dir := range []string{
 		"../tools/autoformat", "../tools/recovery", "../tools/container", "../tools/listener", "../../format",
@@ -162,7 +163,7 @@ func TestNeededSettingsAreComplete(t *testing.T) {
 				continue
 			}
 			for _, text := range stringsIn(t, file) {
-				if s, ok := findSetting(text); ok && !s.secures() && l.canIgnore(text) {
+				if s, ok := findSetting(text); ok && !s.secures() && l.canIgnore(text) && !slices.Contains(readAsText, text) {
 					t.Errorf("%s names %s, which neededSettings lacks", file, text)
 				}
 			}
