@@ -42,7 +42,7 @@ func (p *parser) expand(args, open []string) ([]string, *problem.Problem) {
 			return args, Usage("the argument file %s exceeds the limit of %d lines for all files",
 				p.out.Shown(name), maxFileLines)
 		}
-		p.out.secret = p.out.secret || slices.ContainsFunc(lines, mayHoldSecret)
+		p.out.secret = p.out.secret || holdSecret(lines)
 		expanded, e := p.expand(lines, append(open, name))
 		if e != nil {
 			return args, e

@@ -59,7 +59,7 @@ type parser struct {
 // error, the result still has JSON, and Command if that is known.
 func (g *Grammar) Canonical(argv []string, env func(string) (string, bool)) (Args, error) {
 	p := parser{Grammar: g, env: env, args: argv, out: Args{From: map[string]string{}}}
-	p.out.call = call{grammar: g, secret: slices.ContainsFunc(argv, mayHoldSecret)}
+	p.out.call = call{grammar: g, secret: holdSecret(argv)}
 	var err *problem.Problem
 	if g.ArgumentFiles {
 		p.args, err = p.expand(argv, nil)
@@ -188,7 +188,8 @@ func (p *parser) options(flags []urfave.Flag, takesArgs bool) *problem.Problem {
 			return err
 		}
 	}
-	if len(p.args) > 0 && (!takesArgs || slices.ContainsFunc(p.args, setsPassword)) {
+	hasSetting := slices.ContainsFunc(p.args, setsPassword) || slices.ContainsFunc(p.args, setsPlugin)
+	if len(p.args) > 0 && (!takesArgs || hasSetting) {
 		return p.leftOver(known)
 	}
 	if missing := p.missing(own); missing != "" {

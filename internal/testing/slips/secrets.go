@@ -54,7 +54,29 @@ var secretSlips = []string{
 	"CALL|KEY=${NAME:-VALUE}",
 }
 
-// TestSecrets checks that no command prints the value of a setting of the type password, whatever the slip.
+// pluginSlips is like secretSlips, for the setting of a plugin. Its name does not show whether it is a secret.
+var pluginSlips = []string{
+	"CALL|KEY=VALUE",
+	"KEY=VALUE|CALL",
+	"COMMAND|KEY=VALUE",
+	"CALL|--|KEY=VALUE",
+	"CALL|override|KEY=VALUE",
+	"CALL|--overide=KEY=VALUE",
+	"CALL|--overide|KEY=VALUE",
+	"CALL|-override=KEY=VALUE",
+	"CALL|-DKEY=VALUE",
+	"CALL|--KEY=VALUE",
+	"CALL|KAFKA_UPPER=VALUE",
+	"CALL|--override KEY=VALUE",
+	"CALL|--override|log.dirs=data|KEY=VALUE",
+	"CALL|--override|KEY=|VALUE",
+	"CALL|--override|KEY=a|VALUE",
+	"COMMAND|--override|KEY=a|VALUE",
+	"CALL|KEY=VALUE.properties",
+}
+
+// TestSecrets checks that no command prints the value of a setting of the type password, whatever the slip. Nor does it
+// print that of a plugin's setting which has become a stray word.
 func (p Program) TestSecrets(t *testing.T) {
 	settings := config.PasswordSettings()
 	if !slices.Contains(settings, "ssl.keystore.key") {
@@ -67,6 +89,11 @@ func (p Program) TestSecrets(t *testing.T) {
 		}
 		prefixes := []string{"", "listener.name.controller.oauthbearer.", "rlmm.config."}
 		formats := []string{"", "--json|"}
+		for _, slip := range pluginSlips {
+			for _, format := range formats {
+				c.checkSecret(t, format+slip, "rsm.config.s3.secret.access.key")
+			}
+		}
 		for i, setting := range settings {
 			writeFile(t, "arguments", setting+"=\n"+secret+"\n")
 			for j, slip := range slips {
