@@ -25,5 +25,14 @@ func (f ClientFile) Get(key string) (value, where string, ok bool) { return f.co
 // Check returns a *problem.Problem if the value of key needs a config provider that is not supported.
 func (f ClientFile) Check(key string) error { return f.config.checkResolved(key) }
 
+// Joined returns a warning if a line with a password has become part of the value of key, or nil.
+func (f ClientFile) Joined(key string) error {
+	p, _ := f.config.given(key)
+	if p.joined == "" {
+		return nil
+	}
+	return errors.New(f.config.newWarning(key, p.joinedWhat()+"; "+p.joinedFix()).what)
+}
+
 // Conceal is like Config.Conceal.
 func (f ClientFile) Conceal(err error) error { return f.config.Conceal(err) }

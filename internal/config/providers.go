@@ -32,7 +32,11 @@ var errNotSupported = errors.New("is not supported")
 
 // resolve replaces references to config providers in all values of the file (KIP-297, KIP-421). Like Kafka, it ignores
 // a provider without a class, and leaves references to it as they are.
+//
+// It hides joined passwords before, because a provider's problem shows its parameters, and afterwards, because a
+// provider can return one.
 func (l *loader) resolve() {
+	l.hideJoinedPasswords()
 	list, ok := l.given("config.providers")
 	if !ok {
 		return
@@ -54,6 +58,7 @@ func (l *loader) resolve() {
 	for i := range l.properties {
 		l.expand(&l.properties[i], providers)
 	}
+	l.hideJoinedPasswords()
 }
 
 // newProvider returns nil if it has reported a problem.
@@ -96,6 +101,9 @@ func (l *loader) newProvider(class property, params string) provider {
 			}
 			return contentOf(path, key)
 		}
+	}
+	if class.joined != "" {
+		return failing(errors.New(class.joinedFix()))
 	}
 	unsupported := fmt.Errorf("config provider %q %w", class.Value, errNotSupported)
 	if strings.HasPrefix(class.Value, "io.strimzi.kafka.Kubernetes") {

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/problem"
@@ -60,7 +61,7 @@ func (c *Config) Plugin(key string) (value, where string, ok bool) {
 }
 
 // Conceal hides in errors what a config provider has read from a file, as Parse does: the reference may name a file
-// with a password by mistake.
+// with a password by mistake. If a password is joined to the value at fault, the fix says so.
 func (c *Config) Conceal(err error) error {
 	return problem.Explain(err, func(err error) error {
 		p, ok := errors.AsType[*problem.Problem](err)
@@ -70,6 +71,10 @@ func (c *Config) Conceal(err error) error {
 		shown := *p
 		for _, given := range c.properties {
 			before, after, about := strings.Cut(shown.Where, c.Source(given.Key))
+			isOtherLine := after != "" && unicode.IsDigit(rune(after[0])) // line 12 begins like line 1
+			if given.joined != "" && about && !isOtherLine {
+				shown.Fix = given.joinedFix()
+			}
 			s, known := settingOf(given.Key)
 			if given.concealed && about && !(known && s.kind == passwordKind) { // errors never show a password
 				value, _, _ := c.Plugin(given.Key)
@@ -87,7 +92,6 @@ func (c *Config) IsConcealed(listener, key string) bool {
 
 // hide replaces a value in a text, and quoted parts of the value.
 func hide(text, value string) string {
-	const hidden = "(hidden)"
 	if value == "" {
 		return text
 	}

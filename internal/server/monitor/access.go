@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
 	"kstorage/internal/config/javaprops"
 	"kstorage/internal/security"
 )
@@ -52,6 +54,9 @@ func ParseAccess(file, text string, address net.Addr) (*Access, error) {
 	protocol := "PLAINTEXT"
 	var errs []error
 	for _, line := range lines {
+		if err := checkJoined(file, line); err != nil {
+			return nil, err // any other problem could show the value
+		}
 		if strings.HasPrefix(line.Key, "ssl.") {
 			protocol = "SSL"
 		}
@@ -103,6 +108,23 @@ func (a *Access) check(file string, address net.Addr) error {
 		}
 	}
 	return nil
+}
+
+// checkJoined refuses a value that has taken in the line of a password, which would then protect nothing.
+func checkJoined(file string, line javaprops.Property) error {
+	name, _ := config.JoinedPassword(line.Value)
+	isPassword := line.Key == "password" || config.NamesPassword(line.Key)
+	if name == "" && !isPassword && regexp.MustCompile(`password[ \t]*[=:]`).MatchString(line.Value) {
+		name = "password"
+	}
+	if name == "" || !slices.Contains(accessKeys, line.Key) {
+		return nil
+	}
+	return &problem.Problem{
+		What:  line.Key + ": the value includes the setting " + name,
+		Where: fmt.Sprintf("%s line %d", file, line.Line),
+		Fix:   config.FixJoined(line.Key),
+	}
 }
 
 // unknownKey names the line if the key cannot be the name of a setting, because it may be part of a secret.

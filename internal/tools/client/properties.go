@@ -93,8 +93,7 @@ func (p *properties) unknown() []string {
 	var out []string
 	for _, line := range p.lines {
 		key := line.Key
-		ofGroup := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
-		if p.taken[key] || slices.Contains(known, key) || slices.ContainsFunc(knownPrefixes, ofGroup) {
+		if p.isKnown(key) {
 			continue
 		}
 		if !javaprops.IsName(key) {
@@ -105,6 +104,26 @@ func (p *properties) unknown() []string {
 		}
 	}
 	return out
+}
+
+func (p *properties) isKnown(key string) bool {
+	ofGroup := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
+	return p.taken[key] || slices.Contains(known, key) || slices.ContainsFunc(knownPrefixes, ofGroup)
+}
+
+// joined returns a warning for each known setting whose value has taken in the line of a password.
+func (p *properties) joined() error {
+	warnings := map[string]error{}
+	for _, line := range p.lines {
+		if p.isKnown(line.Key) {
+			warnings[line.Key] = p.file.Joined(line.Key)
+		}
+	}
+	var sorted []error
+	for _, key := range slices.Sorted(maps.Keys(warnings)) {
+		sorted = append(sorted, warnings[key])
+	}
+	return errors.Join(sorted...)
 }
 
 // known has the settings of Kafka 4.4's admin client that the commands here may ignore: they are about connections that

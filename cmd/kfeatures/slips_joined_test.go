@@ -1,0 +1,5 @@
+package main
+
+import "testing"
+
+func TestNoMessageRepeatsAJoinedPassword(t *testing.T) { slipsProgram().TestJoinedPasswords(t) }
