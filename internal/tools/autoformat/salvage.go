@@ -133,7 +133,7 @@ func (d directories) fixTopicIDs(view metadata.BrokerView) string {
 		topics = append(topics, r.topic)
 		files[r.topic] = append(files[r.topic], disk.Join(paths[r.name()], raftlog.PartitionMetadataName))
 	}
-	lines := []string{"if a copy of a partition was interrupted, copy it again, because it may also lack records"}
+	lines := []string{"if an interrupted copy is the cause, copy the partition again, because it may also lack records"}
 	for _, topic := range slices.Compact(topics) {
 		// The leader may know a newer topic of that name, which must not get these records. So its id serves only a
 		// broker that has no log of its own.
