@@ -40,10 +40,13 @@ var (
 		"cannot see a majority behind a network split"}
 	uncopiedVoter = excuse{"a stopped controller's copy that recover did not get", "disaster-recovery.md",
 		"cannot see the log of another controller"}
+	strayFollower = excuse{"another broker leads a partition that has lost partition.metadata", "format-auto.md",
+		"A leader that fails before this broker has fetched"}
 
 	excuses = []excuse{
 		unheardCluster, loneStatic, notInFstab, unseenTwin, deletedLog, untriedVoters, staticTwin, splitNetwork,
 		uncopiedVoter, untriedBrokers, brokerOutOfReach, voterOutOfReach, unresolvedBroker, outdatedISR, brokerTwin,
+		strayFollower,
 	}
 )
 

@@ -1,12 +1,14 @@
 package guards
 
 import (
+	"maps"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 
 	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/storage/raftlog"
 )
 
@@ -35,14 +37,20 @@ func (n *node) removeTopicID(p partition) {
 	n.wasWorking = false
 }
 
-// renameStrays is what a starting broker does with the replicas that lack their topic id.
-func (v *volume) renameStrays() {
-	for name, r := range v.replicas {
-		if r.withoutID {
-			v.strays[name] = r
-			delete(v.replicas, name)
+// renameStrays is what a starting broker does with the replicas that lack their topic id. Their records still count,
+// unless the metadata has promised them from another leader.
+func (w *world) renameStrays(n *node, v *volume) {
+	for p := range w.committedPartitions() {
+		r := v.replica(p)
+		switch {
+		case r == nil || !r.withoutID:
+		case p.Leader != metadata.NoLeader && p.Leader != n.id:
+			w.excuse(strayFollower)
+		default:
+			v.strays[p.name] = r
 		}
 	}
+	maps.DeleteFunc(v.replicas, func(_ string, r *replica) bool { return r.withoutID })
 }
 
 // copiesOf returns a volume's replica of a partition and its stray copy, as far as it has them.
@@ -60,7 +68,7 @@ func (w *world) writeTopicIDs(r refusal) (changed bool) {
 		for _, dir := range r.node.logDirs {
 			v := r.node.volumes[dir]
 			for name, replica := range v.replicas {
-				if !strings.Contains(printed[1], w.path(r.node, dir)+"/"+name+"/") {
+				if !replica.withoutID || !strings.Contains(printed[1], w.path(r.node, dir)+"/"+name+"/") {
 					continue
 				}
 				if id := kafkaid.String(replica.topicID); printed[2] != id {
@@ -114,7 +122,10 @@ func (w *world) hasOnlyReplica(v *volume) bool {
 	})
 }
 
-var printedMountPoint = regexp.MustCompile(`take (.*) out of log.dirs`)
+var (
+	printedLostDisk   = regexp.MustCompile(`only if that disk is lost, give up`)
+	printedMountPoint = regexp.MustCompile(`take (.*) out of log.dirs`)
+)
 
 // giveUpDisk takes one of the ways out for a lost disk with only replicas. Neither may cost another partition records.
 func (w *world) giveUpDisk(r refusal) bool {
@@ -123,6 +134,24 @@ func (w *world) giveUpDisk(r refusal) bool {
 	if printed == nil || oneIn(w.random, 2) {
 		return n.acceptLoss()
 	}
+	before := len(n.logDirs)
 	n.logDirs = slices.DeleteFunc(slices.Clone(n.logDirs), func(dir string) bool { return w.path(n, dir) == printed[1] })
-	return true
+	return len(n.logDirs) < before
+}
+
+// bootSalvaging boots a node in a step of a longer procedure, and follows the ways out that need no other node.
+func (w *world) bootSalvaging(n *node) []refusal {
+	for {
+		refusals := w.bootNodes(n)
+		if refusals == nil || !w.salvage(refusals[0]) {
+			return refusals
+		}
+	}
+}
+
+func (w *world) salvage(r refusal) (changed bool) {
+	if printedLostDisk.MatchString(r.text) {
+		return w.mount(r.node) || w.giveUpDisk(r)
+	}
+	return w.writeTopicIDs(r)
 }

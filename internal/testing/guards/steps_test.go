@@ -102,7 +102,7 @@ func (w *world) acceptIfWaiting(n *node) {
 	if n.power != stopped {
 		return
 	}
-	for _, r := range w.bootNodes(n) {
+	for _, r := range w.bootSalvaging(n) {
 		if elections := w.printedPlan(r.text); elections != nil {
 			w.awaitElections = append(w.awaitElections, n)
 			elections.follow()
@@ -125,7 +125,7 @@ func (w *world) stopRestarted(_ *node, step recovery.Step) {
 
 func (w *world) startRecovered(n *node) {
 	n.endHang()
-	refusals := w.bootNodes(n) // recover has seen the node's directories, so accepting their loss excuses nothing
+	refusals := w.bootSalvaging(n) // recover has seen the node's directories, so accepting their loss excuses nothing
 	if refusals != nil && printedForQuorum.MatchString(refusals[0].text) && n.acceptLoss() {
 		refusals = w.bootNodes(n)
 	}

@@ -308,7 +308,7 @@ func (w *world) startNode(n *node) {
 		own.fault = noFault
 	}
 	for _, dir := range n.directories() {
-		n.volumes[dir].renameStrays()
+		w.renameStrays(n, n.volumes[dir])
 		n.volumes[dir].hasRun = true
 		n.volumes[dir].cleared = false
 		n.volumes[dir].written = false
