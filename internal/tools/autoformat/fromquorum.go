@@ -30,7 +30,7 @@ type Quorum struct {
 	DryRun   bool
 	Timeout  time.Duration
 	Waits    func(*problem.Problem) // as in Options
-	OnSlow   func(text string)      // takes notes, from several goroutines: of a slow controller, or a stored value
+	Note     func(text string)      // takes notes, from several goroutines: of a slow controller, or a stored value
 	Dial     wire.DialFunc          // as in Options
 	Root     fs.FS                  // as in Options
 }
@@ -50,7 +50,7 @@ func (q Quorum) connector() (_ connector, warnings []string, err error) {
 		Self:   wire.Self{ClientID: q.ClientID, InstanceID: instanceID},
 		Dial:   q.Dial,
 		Secure: remote.SecuredBy(settings),
-		OnWait: q.OnSlow,
+		OnWait: q.Note,
 	}
 	return newConnector(o), remote.CertificateWarnings(q.Config, settings), nil
 }
@@ -68,7 +68,7 @@ func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options,
 	n := &node{Options: Options{Config: q.Config, Format: o, DryRun: q.DryRun, Timeout: q.Timeout}, dirs: dirs}
 	err = q.guardBroker(ctx, n, completed)
 	if n.clusterChange != "" {
-		q.OnSlow(n.clusterChange)
+		q.Note(n.clusterChange)
 	}
 	completed.Warnings = append(completed.Warnings, n.warnings...)
 	return completed, err

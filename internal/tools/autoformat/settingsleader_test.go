@@ -153,7 +153,7 @@ var waysToJoin = map[string]func(*machine) string{
 		var notes []string
 		q := Quorum{Config: o.Config, Random: o.Format.Random, DryRun: o.DryRun, Timeout: o.Timeout, Waits: o.Waits}
 		q.Dial = o.Dial
-		q.OnSlow = func(text string) { notes = append(notes, text) }
+		q.Note = func(text string) { notes = append(notes, text) }
 		completed, err := q.Complete(m.t.Context(), o.Format)
 		return textOf(Result{Outcome: "passes", Warnings: completed.Warnings}, err) + notesOnCluster(notes)
 	},
