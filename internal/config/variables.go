@@ -130,7 +130,7 @@ func (v variables) deriveStores(dir string) error {
 			password, err := textfile.Read(filepath.Join(dir, name))
 			if err != nil { // The name may be the password by mistake.
 				return &problem.Problem{What: "cannot read the password file: " + disk.Reason(err),
-					Where: stem + "_CREDENTIALS", Fix: "set it to the name of a file in " + dir}
+					Where: stem + "_CREDENTIALS", Fix: textfile.Fix(err, "set it to the name of a file in "+dir)}
 			}
 			v[stem+"_PASSWORD"] = string(password)
 		}
