@@ -56,7 +56,7 @@ func TestFeaturesThatWereLeftOff(t *testing.T) {
 	checkLevels(t, toBroker(n), "transaction.version=2 group.version=1 share.version=2 streams.version=1 "+
 		"eligible.leader.replicas.version=1")
 	consume("Processed a total of 1 messages")
-	run("plan").require(t, 0, `nothing to upgrade\.\n$`)
+	run("plan").require(t, 0, `nothing to upgrade\.\nStill off: kraft\.version\. .*\n$`)
 }
 
 // TestPlanOfNewCluster checks our table of defaults against what the tool of each release formats.
@@ -80,7 +80,8 @@ func TestPlanOfNewCluster(t *testing.T) {
 				if unstable && version == kafkajars.Patch("4.1") { // its controller listener does not report streams.version
 					asked = toBroker(n).args
 				}
-				kfeatures(t, append(asked, "plan")...).require(t, 0, `There is nothing to upgrade\.\n$`)
+				const ending = `There is nothing to upgrade\.\n(Still off: kraft\.version\. .*\n)?$` // the quorum is static
+				kfeatures(t, append(asked, "plan")...).require(t, 0, ending)
 			})
 		}
 	}

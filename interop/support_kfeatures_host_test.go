@@ -76,8 +76,9 @@ func checkLevels(t *testing.T, w way, levels string) {
 }
 
 var (
-	slow        = regexp.MustCompile(`(?m)^(kfeatures: )?waiting (for|up to) .*\n`) // kfeatures shows progress
-	warned      = regexp.MustCompile(`(?m)^WARNING: (Apache Kafka cannot join |.*( be undone|acks=all: | 2 fails| their files)).*\n`)
+	slow   = regexp.MustCompile(`(?m)^(kfeatures: )?waiting (for|up to) .*\n`) // kfeatures shows progress
+	warned = regexp.MustCompile(
+		`(?m)^WARNING: (Apache Kafka cannot join |.*( be undone|acks=all: | 2 fails| stored)).*\n`)
 	committedID = regexp.MustCompile(`(?m)^The cluster id \S+ is committed .*\n`)
 	epoch       = regexp.MustCompile(`(?m)Epoch: \d+$`)
 	failed      = regexp.MustCompile(`(?m)^\d+ out of \d+ operation\(s\) failed\.$`)

@@ -229,7 +229,8 @@ func (q *frontedQuorum) settings(id int32) kmsg.Response {
 }
 
 func TestUpgradeStoresTheBrokersMinimum(t *testing.T) {
-	for command, value := range map[string]string{guideLine: "2", "upgrade --latest": "3", "upgrade --latest --wait": "1"} {
+	values := map[string]string{guideLine: "2", "upgrade --latest": "3", "upgrade --latest --wait": "1"}
+	for command, value := range values {
 		withBrokers(t, value, value, func(q *frontedQuorum) {
 			says := "min.insync.replicas=" + value
 			for _, preview := range []string{"plan", "plan --release-version 4.4 --json", guideLine + " --dry-run"} {
