@@ -64,7 +64,7 @@ func TestStepFindsAVoterThatHasMoved(t *testing.T) {
 					t.Errorf("%s, %v: an unknown name passes", old, lookupTime)
 				}
 				c, lookups := keepingOldIP(t, old, lookupTime)
-				step, err := c.askStep(t.Context(), health.ByName)
+				step, err := c.askStep(t.Context(), &health.View{Request: health.ByName})
 				if err != nil || !strings.Contains(step.Obstacle(), "voter 3 at localhost:1") {
 					t.Errorf("%s, %v: the obstacle is %q, %v", old, lookupTime, step.Obstacle(), err)
 				}

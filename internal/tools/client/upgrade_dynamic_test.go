@@ -60,7 +60,7 @@ func TestStepThroughBroker(t *testing.T) {
 			}
 			start := time.Now()
 			for range 2 {
-				step, err := cluster.askStep(t.Context(), health.WithRelease)
+				step, err := cluster.askStep(t.Context(), &health.View{Request: health.WithRelease})
 				refuses := strings.Contains(step.Obstacle(), "voter 3 at machine3:1 instead of c3:1")
 				if err != nil || refuses != c.sees || (step.Unseen() == nil) != c.sees {
 					t.Errorf("%s: %+v, %v", name, step, err)
@@ -247,7 +247,7 @@ func TestProbesOfTheStepWaitForTheLookup(t *testing.T) {
 			if isUnreached("hidden:1", "unknown:1") || time.Since(start) != lookupTime+probeTimeout {
 				t.Errorf("%v: a voter behind a firewall fails, or takes %v", lookupTime, time.Since(start))
 			}
-			step, err := newClient().askStep(t.Context(), health.ByName)
+			step, err := newClient().askStep(t.Context(), &health.View{Request: health.ByName})
 			if err != nil || !strings.Contains(step.Obstacle(), "voter 3 at localhost:1") {
 				t.Errorf("%v: the client of a broker sees %+v, %v", lookupTime, step, err)
 			}
@@ -265,7 +265,8 @@ func TestClientOfBrokerNeedsNoNameServer(t *testing.T) {
 		c := m.client(nodes, "b4:1")
 		resolveSlowly(c, nodes, lookupTime)
 		for range 2 {
-			if step, err := c.askStep(t.Context(), health.WithRelease); err != nil || !step.Advertised.IsUnknown() {
+			step, err := c.askStep(t.Context(), &health.View{Request: health.WithRelease})
+			if err != nil || !step.Advertised.IsUnknown() {
 				t.Errorf("got %+v, %v", step, err)
 			}
 		}
