@@ -89,7 +89,8 @@ func TestProtectionOnlyOnBrokers(t *testing.T) {
 func TestBrokerWithFewPermissions(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	controller := quorumOf(t, dir, 1, append(withPlainLogin("admin"), authorizerLine, superUsersLine, noDeletionLine)...)[0]
+	protected := append(withPlainLogin("admin"), authorizerLine, superUsersLine, noDeletionLine)
+	controller := quorumOf(t, dir, 1, protected...)[0]
 	byKstorage.format(t, controller, "--standalone")
 	startAll(t, ofKafka, controller)
 	cluster := &brokerCluster{admin: append(controllerAdmin(controller), "--command-config", writeAdminFile(t))}

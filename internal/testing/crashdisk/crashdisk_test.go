@@ -228,7 +228,9 @@ func TestKill(t *testing.T) {
 		t.Errorf("after a loss of power: %q, %q", content(lost, "a"), names(lost))
 	}
 	// The two disks are independent.
-	if err := errors.Join(script(d, "append a; cut a; write a 1"), script(killed, "append a; cut a; write a 2; remove c")); err != nil {
+	if err := errors.Join(
+		script(d, "append a; cut a; write a 1"), script(killed, "append a; cut a; write a 2; remove c"),
+	); err != nil {
 		t.Fatal(err)
 	}
 	if content(d, "a") != "1" || names(d) != "a c" || content(killed, "a") != "2" || names(killed) != "a" {

@@ -136,7 +136,8 @@ func TestPartitionWithoutItsTopicID(t *testing.T) {
 		return `write these two lines to [^\n]*/` + dir + `/b-0/partition.metadata'?:\nversion: 0\ntopic_id: ` +
 			kafkaid.String(uuid.UUID{2}) + `\nthen run the command again; a run that waits`
 	}
-	const waits = `error.*the replicas of broker 1, [^\n]* lack partition.metadata: b-0\nif an interrupted copy [^\n]*\n[^\n]*`
+	const waits = `error.*the replicas of broker 1, [^\n]* lack partition.metadata: b-0\n` +
+		`if an interrupted copy [^\n]*\n[^\n]*`
 	for _, c := range []struct {
 		name     string
 		accident func(*usedBroker)
