@@ -74,7 +74,7 @@ func (n *joiningNode) isEndangered(image *metadata.Image, r replica) bool {
 // judgeReplicas returns what a broker must wait for, or nil.
 func (n *joiningNode) judgeReplicas(view clusterView) *problem.Problem {
 	id := n.Config.NodeID
-	if p := n.judgeMisplaced(view.image); p != nil {
+	if p := n.judgeSalvage(view.image); p != nil {
 		return p
 	}
 	endangered := n.endangeredReplicas(view.image)

@@ -77,8 +77,8 @@ func (n *node) fixSalvage(s *salvage) string {
 	return strings.Join(append(lines, restartWaitingRun), "\n")
 }
 
-// judgeMisplaced returns an obstacle if the broker could lead a replica whose records are not where Kafka loads them.
-func (n *joiningNode) judgeMisplaced(image *metadata.Image) *problem.Problem {
+// judgeSalvage returns an obstacle if the broker could lead a replica whose records are not where Kafka loads them.
+func (n *joiningNode) judgeSalvage(image *metadata.Image) *problem.Problem {
 	id := n.Config.NodeID
 	s := n.dirs.findSalvage(image.ViewOf(id), func(r replica) bool { return n.isEndangered(image, r) })
 	if s == nil {
