@@ -125,7 +125,7 @@ func (s *session) planText(plan *health.Plan, command string) string {
 	}
 	w.Flush()
 	for _, p := range plan.Blockers {
-		fmt.Fprintf(&b, "\nBlocker: %s\n  fix: %s\n", s.Field(p.What), strings.ReplaceAll(p.Fix, "\n", "\n       "))
+		fmt.Fprintf(&b, "\nBlocker: %s\n  fix: %s\n", s.Field(p.What), p.FixIndented(7))
 	}
 	if len(plan.LeftOut) > 0 {
 		b.WriteString("\n" + leftOutText(plan.LeftOut, true))

@@ -36,7 +36,7 @@ func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster
 		return errors.Join(blocked, problem.Join(plan.Blockers))
 	}
 	for _, p := range plan.Blockers {
-		s.Warn(p.What + "; " + strings.ReplaceAll(p.Fix, "\n", "; "))
+		s.Warn(p.Warning())
 	}
 	s.WarnAll(v.Unseen)
 	s.WarnAll(plan.Warnings)

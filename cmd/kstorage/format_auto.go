@@ -69,5 +69,5 @@ func withFix(p *problem.Problem) string {
 	if p.Fix == "" {
 		return p.Error()
 	}
-	return p.Error() + "\n  fix:   " + strings.ReplaceAll(p.Fix, "\n", "\n         ")
+	return p.Error() + "\n  fix:   " + p.FixIndented(9)
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"errors"
-	"strings"
 
 	"kstorage/format"
 	"kstorage/internal/base/disk"
@@ -42,7 +41,7 @@ func (s *session) checkIDOfBrokers(
 	case isRefused && (refusal.Rule == format.ServerNeedsClusterID || refusal.Rule == format.ClusterIDRequired):
 		return p
 	case planErr == nil && len(plan.Format) > 0 && plan.ClusterID == "":
-		s.Warn(p.What + "; " + strings.ReplaceAll(p.Fix, "\n", "; "))
+		s.Warn(p.Warning())
 	}
 	return nil
 }

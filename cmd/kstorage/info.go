@@ -118,7 +118,7 @@ func (s *session) printInfo(node infoNode, ensemble metaprops.Ensemble, report m
 	}
 	if failed, ok := errors.AsType[*checkpoint.CorruptError](unreadable); ok {
 		if newer := storedlog.NewerBootstrap(disk.OS, failed.File); newer != nil {
-			s.Warn(newer.What + "; " + newer.Fix)
+			s.Warn(newer.Warning())
 			unreadable = nil
 		}
 	}

@@ -141,7 +141,7 @@ func (s *Session) runCommand(g *Grammar) error {
 		return slip
 	}
 	if changed := s.changedWord(); changed != nil {
-		s.Warn(changed.What + "; " + changed.Fix)
+		s.Warn(changed.Warning())
 	}
 	return g.App.Run(append([]string{g.App.Name}, s.Argv...))
 }

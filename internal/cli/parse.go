@@ -343,7 +343,7 @@ func (p *parser) noValue(o option) *problem.Problem {
 	e.Fix = FixEmptyVariable
 	if len(p.args) > 0 {
 		e.What += ", but " + p.out.Shown(p.args[0]) + " follows it"
-		e.Fix += fmt.Sprintf("\nif the value begins with a dash, write --%s=VALUE", o.long)
+		e.AddFix(fmt.Sprintf("if the value begins with a dash, write --%s=VALUE", o.long))
 	}
 	return e
 }

@@ -22,7 +22,7 @@ func readGSSAPI(key string, get Lookup) (sasl.Mechanism, error) {
 	}
 	module, where, err := line.readOwn(get)
 	if p, ok := errors.AsType[*problem.Problem](err); ok && !isSet(get, key) {
-		p.Fix += "\nfor another mechanism than Kafka's default GSSAPI, set " + key
+		p.AddFix("for another mechanism than Kafka's default GSSAPI, set " + key)
 	}
 	if err != nil {
 		return nil, err

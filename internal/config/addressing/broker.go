@@ -44,7 +44,7 @@ func (r BrokerRoute) NeedsResponder() bool {
 
 // BrokerFault says why a Kafka broker does not run, or may not survive a change of the leader.
 type BrokerFault struct {
-	What, Fix string
+	problem.Problem
 
 	stopsAll   bool // it stops a broker of every known release
 	stopsNewer bool // it stops a broker that does not return to the static voters
@@ -60,7 +60,7 @@ const fixCopyEntries = "copy the line controller.quorum.voters from a controller
 // Warnings returns the fault as one line. It also warns if the node lacks the entry of a follower among voters.
 func (r BrokerRoute) Warnings(voters []int32) (warnings []string) {
 	if fault := r.Fault(); fault != nil {
-		warnings = append(warnings, fault.What+"; "+strings.ReplaceAll(fault.Fix, "\n", "; "))
+		warnings = append(warnings, fault.Warning())
 	}
 	isListed := func(id int32) bool { return r.File.Entries[id] != "" }
 	missing := slices.DeleteFunc(slices.Clone(voters), isListed)
@@ -75,21 +75,23 @@ func (r BrokerRoute) Warnings(voters []int32) (warnings []string) {
 func (r BrokerRoute) Fault() *BrokerFault {
 	if _, isListed := r.File.Entries[r.LeaderID]; !isListed {
 		return &BrokerFault{
-			What: fmt.Sprintf("the quorum is static, but this node has no entry for its leader, node %d, in "+
-				"controller.quorum.voters, so a Kafka broker cannot register", r.LeaderID),
-			Fix:      fixCopyEntries,
+			Problem: problem.Problem{
+				What: fmt.Sprintf("the quorum is static, but this node has no entry for its leader, node %d, in "+
+					"controller.quorum.voters, so a Kafka broker cannot register", r.LeaderID),
+				Fix: fixCopyEntries,
+			},
 			stopsAll: true,
 		}
 	}
 	if r.Responder == Unchecked || r.Responder == Leader {
 		return nil
 	}
-	fault := &BrokerFault{
+	fault := &BrokerFault{Problem: problem.Problem{
 		What: fmt.Sprintf("node %d leads, but advertises %s, %s; a Kafka broker fetches the metadata at that address",
 			r.LeaderID, r.Advertised, r.Responder.clause()),
 		Fix: fmt.Sprintf("in advertised.listeners of node %d, give the controller listener an address that the brokers "+
 			"reach, such as %s, and restart that node", r.LeaderID, r.File.Entries[r.LeaderID]),
-	}
+	}}
 	if len(r.File.Entries) == 1 { // the broker runs, at least until the leader restarts
 		return fault
 	}
@@ -97,8 +99,8 @@ func (r BrokerRoute) Fault() *BrokerFault {
 	// Kafka's follower keeps the connection, so the broker never returns to its list.
 	fault.stopsNewer = r.Responder == Follower || (r.Responder == NoNode && !r.listMayReachLeader())
 	if fault.stopsNewer && r.Responder == NoNode {
-		fault.Fix += "\nor set controller.quorum.bootstrap.servers=" + strings.Join(addressesOf(r.File.Entries), ",") +
-			" on this node"
+		fault.AddFix("or set controller.quorum.bootstrap.servers=" + strings.Join(addressesOf(r.File.Entries), ",") +
+			" on this node")
 	}
 	return fault
 }

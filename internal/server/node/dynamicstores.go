@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strings"
 	"time"
 
 	"kstorage/internal/base/problem"
@@ -58,7 +57,7 @@ func checkDynamicTrust(file *config.Config, dynamic map[string]string) error {
 	for listener, key := range file.DynamicTrustStores(dynamic) {
 		if p, ok := errors.AsType[*problem.Problem](security.CheckTrustFile(c.Security(listener))); ok {
 			const fix = "put the trust store at that path, or delete %s of node %d through the other nodes, and start again"
-			p.Fix = strings.TrimSpace(p.Fix + "\n" + fmt.Sprintf(fix, key, c.NodeID))
+			p.AddFix(fmt.Sprintf(fix, key, c.NodeID))
 			errs = append(errs, p)
 		}
 	}

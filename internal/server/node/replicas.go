@@ -26,7 +26,7 @@ func checkReplicas(image *metadata.Image, node *nodedirs.Config) (warnings []str
 	keepsRunning := keepsRunningWithReplicas(disk.OS, node)
 	p := lifecycle.ReplicasProblem(node.NodeID, replicas, keepsRunning, node.Arguments)
 	if keepsRunning {
-		return []string{p.What + "; " + p.Fix}, nil
+		return []string{p.Warning()}, nil
 	}
 	return nil, p
 }

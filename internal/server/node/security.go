@@ -189,7 +189,7 @@ func warningLines(c *config.Config, warnings error) (lines []string) {
 	for _, warning := range problem.All(c.Conceal(warnings)) {
 		line := warning.Error()
 		if p, ok := errors.AsType[*problem.Problem](warning); ok && p.Fix != "" {
-			line += "; " + p.Fix
+			line += "; " + p.FixOnOneLine()
 		}
 		lines = append(lines, line)
 	}

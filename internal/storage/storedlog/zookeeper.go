@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
-	"strings"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
@@ -162,7 +161,7 @@ func (m Migration) Warning() string {
 	switch m.Stage {
 	case NeverMigrated:
 		p := m.Refusal()
-		return p.Error() + "; " + strings.ReplaceAll(p.Fix, "\n", "; ")
+		return p.Error() + "; " + p.FixOnOneLine()
 	case LogMissing:
 		return m.file + " has version 0, and the node has partitions, but no metadata log; " + FixRollback
 	case Migrating:

@@ -140,8 +140,8 @@ func (n *joiningNode) cannotStoreMinInSync(view clusterView, err error) *problem
 	p := n.awaitMinInSync(view)
 	p.Where += "; " + failureAt("the leader", err)
 	if isDenied(err) {
-		p.Fix += "\nto let this node raise it, give its user the " + permissions[kmsg.IncrementalAlterConfigs] +
-			" permission on the cluster\n" + security.AnonymousCaveat
+		p.AddFix("to let this node raise it, give its user the " + permissions[kmsg.IncrementalAlterConfigs] +
+			" permission on the cluster\n" + security.AnonymousCaveat)
 	}
 	return p
 }

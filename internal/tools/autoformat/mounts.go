@@ -85,8 +85,8 @@ func (t mountTable) judge(dir, path string) *problem.Problem {
 func (t mountTable) explainUnmounted(dir, path string) *problem.Problem {
 	p := t.findUnmounted(dir, path)
 	if p != nil {
-		p.Fix += "\nin a systemd unit, set RequiresMountsFor=" + path + "\n" +
-			"if the volume is gone for good, remove its line from /etc/fstab, or the directory from log.dirs"
+		p.AddFix("in a systemd unit, set RequiresMountsFor=" + path + "\n" +
+			"if the volume is gone for good, remove its line from /etc/fstab, or the directory from log.dirs")
 	}
 	return p
 }

@@ -42,7 +42,7 @@ func (n *formattedNode) checkRewrite(ctx context.Context) error {
 		return nil
 	}
 	p := tooNew(level, n.rewriteFor)
-	p.Fix += "\nonly if the cluster has no data, empty the directories of all its nodes, and format them again"
+	p.AddFix("only if the cluster has no data, empty the directories of all its nodes, and format them again")
 	return p
 }
 

@@ -42,7 +42,7 @@ func (o Options) explainUnusable(failed *format.DirError) error {
 		return nil
 	}
 	if p := readMountTable(o.Root).findUnmounted(failed.Dir, realPath(failed.Dir)); p != nil {
-		p.Fix += "\nif the disk has failed, see docs/replace-a-disk.md"
+		p.AddFix("if the disk has failed, see docs/replace-a-disk.md")
 		return p
 	}
 	if len(dirs.In(metaprops.Formatted)) == 0 {

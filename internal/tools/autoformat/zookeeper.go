@@ -2,7 +2,6 @@ package autoformat
 
 import (
 	"fmt"
-	"strings"
 
 	"kstorage/internal/base/problem"
 	"kstorage/internal/storage/storedlog"
@@ -64,6 +63,6 @@ func (n *node) withRollback(p *problem.Problem) *problem.Problem {
 		return p
 	}
 	extended := *p
-	extended.Fix = strings.TrimSpace(storedlog.FixRollback + "\n" + p.Fix)
+	extended.Fix = problem.Lines(storedlog.FixRollback, p.Fix)
 	return &extended
 }

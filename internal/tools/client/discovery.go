@@ -115,8 +115,8 @@ func (d *discovery) explain(n Node, err error) *problem.Problem {
 	}
 	switch {
 	case d.mayLackUser(err):
-		p.Fix += "\nif they are correct, start the missing voters: " +
-			"a controller may not know the SCRAM user until it has a leader\n" + health.FixSCRAM
+		p.AddFix("if they are correct, start the missing voters: " +
+			"a controller may not know the SCRAM user until it has a leader\n" + health.FixSCRAM)
 	case errors.Is(err, kerr.UnsupportedVersion):
 		p.Fix = "if the quorum has no leader yet, start its controllers and check their logs\n" +
 			"if metadata.version is below 3.7-IV0, ask a broker with --bootstrap-server\n" + health.FixSecuredQuorum

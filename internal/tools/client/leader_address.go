@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/remote"
@@ -59,7 +58,7 @@ func (d *discovery) explainUnreached(ctx context.Context, leader Node, err error
 		fix += fmt.Sprintf("\nif node %d already advertises %s, restart it, "+
 			"because Kafka may not repeat a failed registration", leader.ID, stored.Address()) // KAFKA-20247
 	}
-	return &problem.Problem{Where: cause.Text, Fix: strings.TrimSpace(f.Fix.Node + "\n" + fix), Err: cause}
+	return &problem.Problem{Where: cause.Text, Fix: problem.Lines(f.Fix.Node, fix), Err: cause}
 }
 
 // misdirected returns why this machine does not reach a leader, if an address or a cluster id is the reason for err.

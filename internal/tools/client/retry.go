@@ -187,7 +187,7 @@ func setFix(err error, fix string) {
 // addFix adds a line to the advice of the first problem in err.
 func addFix(err error, line string) {
 	if p, isProblem := errors.AsType[*problem.Problem](err); isProblem {
-		p.Fix = strings.TrimPrefix(p.Fix+"\n"+line, "\n")
+		p.AddFix(line)
 	}
 }
 

@@ -2,7 +2,6 @@ package container
 
 import (
 	"io/fs"
-	"strings"
 
 	"kstorage/internal/config"
 )
@@ -17,5 +16,5 @@ func CheckVolumes(root fs.FS, workingDir string, conf *config.Config, auto bool)
 	case unused.Certain && auto:
 		return nil, &unused.Problem
 	}
-	return []string{unused.What + "; " + strings.ReplaceAll(unused.Fix, "\n", "; ")}, nil
+	return []string{unused.Warning()}, nil
 }

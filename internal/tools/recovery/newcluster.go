@@ -98,10 +98,10 @@ func (s *Survey) noMetadata() *problem.Problem {
 	p := newProblem(s.furthest().Path+" has no metadata", "", fixNew)
 	if s.hasNoRecords() && !s.namesVoters() {
 		p.What += " and no initial voters"
-		p.Fix += "\nwithout controller.quorum.voters, a new cluster elects no leader if all controllers have " +
+		p.AddFix("without controller.quorum.voters, a new cluster elects no leader if all controllers have " +
 			"--no-initial-controllers\n" +
 			"in that case, and only if no node has a record, " + moveAside + ", and format all with the same " +
-			"--initial-controllers"
+			"--initial-controllers")
 	}
 	return p
 }

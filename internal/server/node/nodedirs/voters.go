@@ -55,7 +55,7 @@ func (st *Storage) checkVoterID() error {
 	if p == nil {
 		return nil
 	}
-	p.Fix += "\na new disk needs a directory.id too: " + logdir.NewIDHint
+	p.AddFix("a new disk needs a directory.id too: " + logdir.NewIDHint)
 	return p
 }
 
