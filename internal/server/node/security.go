@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -109,14 +108,15 @@ func reloadTogether(ctx context.Context, own map[string]*security.Stores, change
 
 // watchTrustStores logs each trusted certificate once when it has expired, unless the start has done that.
 func (n *node) watchTrustStores(ctx context.Context, own map[string]*security.Stores) {
-	logged := slices.Clone(n.settings.Warnings)
+	logged := slices.Clone(n.settings.Outdated)
 	for {
 		now := n.Now()
 		pause := 24 * time.Hour // a store may be replaced
 		for _, stores := range own {
-			for _, line := range outdatedLines(n.currentConfig(), stores, now, logged) {
+			outdated := newlyOutdated(stores, now, logged)
+			logged = append(logged, outdated...)
+			for _, line := range warningLines(n.currentConfig(), problem.Join(outdated)) {
 				n.Log.Warn(line)
-				logged = append(logged, line)
 			}
 			if at, ok := stores.NextOutdated(now); ok {
 				pause = min(pause, at.Sub(now))
@@ -128,15 +128,12 @@ func (n *node) watchTrustStores(ctx context.Context, own map[string]*security.St
 	}
 }
 
-// outdatedLines returns the warnings about trusted certificates that no earlier line has. Listeners often name the
+// newlyOutdated returns the warnings about trusted certificates that repeat no earlier one. Listeners often name the
 // same store, each with a setting of its own.
-func outdatedLines(c *config.Config, stores *security.Stores, now time.Time, earlier []string) (lines []string) {
-	for _, p := range stores.Outdated(now) {
-		if !slices.ContainsFunc(earlier, func(line string) bool { return strings.HasPrefix(line, p.What) }) {
-			lines = append(lines, warningLines(c, p)...)
-		}
-	}
-	return lines
+func newlyOutdated(stores *security.Stores, now time.Time, earlier []*problem.Problem) []*problem.Problem {
+	return slices.DeleteFunc(stores.Outdated(now), func(p *problem.Problem) bool {
+		return slices.ContainsFunc(earlier, func(other *problem.Problem) bool { return other.What == p.What })
+	})
 }
 
 // stores returns the key stores of this node by their use.
@@ -163,8 +160,9 @@ func (n *node) certificateExpiry() map[string]time.Time {
 }
 
 // securityWarnings returns a line for each security setting that does not have the effect that it suggests, and for
-// each fault of the node's own certificates. The error has the restrictions that the node cannot enforce.
-func securityWarnings(c *config.Config, s *settings) (lines []string, err error) {
+// each fault of the node's own certificates. outdated has the problems of the lines about trusted certificates. The
+// error has the restrictions that the node cannot enforce.
+func securityWarnings(c *config.Config, s *settings) (lines []string, outdated []*problem.Problem, err error) {
 	all := []error{c.SecurityWarnings(), s.Rules.Warnings(), s.ToControllers.Warnings(), s.ToBrokers.Warnings()}
 	stores := []*security.Stores{s.ToControllers.Stores(), s.ToBrokers.Stores()}
 	for _, l := range s.Listeners {
@@ -179,9 +177,9 @@ func securityWarnings(c *config.Config, s *settings) (lines []string, err error)
 		}
 	}
 	for _, each := range stores {
-		lines = append(lines, outdatedLines(c, each, time.Now(), lines)...)
+		outdated = append(outdated, newlyOutdated(each, time.Now(), outdated)...)
 	}
-	return lines, err
+	return append(lines, warningLines(c, problem.Join(outdated))...), outdated, err
 }
 
 // warningLines returns a line for each of the joined warnings, without secrets.

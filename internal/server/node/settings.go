@@ -49,6 +49,7 @@ type settings struct {
 	NoBootstrap error // why the node must not write the first records of a cluster, or nil
 
 	Warnings []string
+	Outdated []*problem.Problem // the trusted certificates that Warnings names
 }
 
 // listen is a listener to bind.
@@ -149,8 +150,9 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 		s.Warnings = append(s.Warnings,
 			fmt.Sprintf("%s has settings that kstorage ignores: %s", r.File, strings.Join(ignored, ", ")))
 	}
-	warnings, notEnforced := securityWarnings(c, &s)
+	warnings, outdated, notEnforced := securityWarnings(c, &s)
 	s.Warnings = append(s.Warnings, warnings...)
+	s.Outdated = outdated
 	return s, c.Conceal(distinct(errors.Join(r.errs, notEnforced)))
 }
 

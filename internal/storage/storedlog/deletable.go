@@ -2,14 +2,17 @@ package storedlog
 
 import (
 	"path/filepath"
-	"strings"
+	"slices"
 
+	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/storage/raftlog"
 )
 
-const adviseDeletion = "this file has no records, so delete it"
+// rebuiltNames are the files without records, which a node writes again for whatever segments it finds.
+var rebuiltNames = []string{raftlog.PartitionMetadataName, raftlog.EpochStartsName}
 
 // FixByDeletion returns the fix for a corrupt file that has no records, and that a node writes again. It returns "" for
 // any other corruption, and if the segments may have lost their records too.
@@ -17,14 +20,20 @@ func FixByDeletion(fsys disk.FS, corruption *raftlog.CorruptError) string {
 	if !isDeletable(fsys, corruption) {
 		return ""
 	}
-	return adviseDeletion + ": " + shell.Program("rm", "-f", shell.Path(corruption.File)).String()
+	return deletion(corruption.File, "").Fix
 }
 
-// isRebuilt reports whether a file has no records, and a node writes it again for whatever segments it finds.
-func isRebuilt(file string) bool {
-	name := filepath.Base(file)
-	return name == raftlog.PartitionMetadataName || name == raftlog.EpochStartsName
+// deletion returns a problem with the advice to delete a file. report names the output of check --json that has the
+// file, or is "" for a file on this machine.
+func deletion(file, report string) *problem.Problem {
+	advice := "this file has no records, so delete it"
+	if report != "" {
+		advice += " on the machine that wrote " + report
+	}
+	return &problem.Problem{Fix: advice + ": " + shell.Program("rm", "-f", shell.Path(file)).String()}
 }
+
+func isRebuilt(file string) bool { return slices.Contains(rebuiltNames, filepath.Base(file)) }
 
 func isDeletable(fsys disk.FS, corruption *raftlog.CorruptError) bool {
 	if !isRebuilt(corruption.File) || !isSideFile(fsys, corruption) {
@@ -50,10 +59,14 @@ func (c *Copy) AdviseDeletion(fsys disk.FS) {
 // SetReport marks a copy that was decoded from the named output of check --json. Otherwise its paths could pass for the
 // same paths on this machine.
 func (c *Copy) SetReport(name string) {
-	c.Path = name + ": " + c.Path
-	for _, p := range c.Problems {
-		if command, ok := strings.CutPrefix(p.Fix, adviseDeletion+": "); ok {
-			p.Fix = adviseDeletion + " on the machine that wrote " + name + ": " + command
+	for _, rebuilt := range rebuiltNames {
+		// The JSON has no causes, so a deletion is a problem that repeats the one which check makes for that file.
+		file := filepath.Join(c.Path, checkpoint.MetadataDir, rebuilt)
+		for _, p := range c.Problems {
+			if p.Fix == deletion(file, "").Fix {
+				p.Fix = deletion(file, name).Fix
+			}
 		}
 	}
+	c.Path = name + ": " + c.Path
 }

@@ -37,11 +37,10 @@ func (ch change) send(ctx context.Context, c *Cluster) error {
 		if mayHaveTakenEffect(f) {
 			uncertain = true
 		}
-		if c.options.forwardedInVain(f) {
-			setFix(err, fixAskController)
-		}
 		if refusal, isRefusal := errors.AsType[*remote.Refusal](f); isRefusal {
 			setFix(err, cmp.Or(ch.fixes[refusal.Code], f.Fix.Client))
+		} else if c.options.forwardedInVain(f) {
+			adviseController(err)
 		}
 		return err
 	})

@@ -114,7 +114,7 @@ func (q Quorum) askLeader(ctx context.Context) (*health.Quorum, error) {
 		return state, nil
 	}
 	if c.options.forwardedInVain(remote.Classify(err)) {
-		setFix(err, fixAskController)
+		adviseController(err)
 	}
 	return nil, err
 }

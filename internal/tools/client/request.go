@@ -27,6 +27,8 @@ const (
 type requestError struct {
 	*remote.Failure
 	kind requestKind
+	// needsController is set if a broker has waited in vain for the leader, so that only a controller can say more.
+	needsController bool
 }
 
 func (e *requestError) Unwrap() error { return e.Failure }
@@ -53,6 +55,14 @@ func (o *Options) explain(n Node, kind requestKind, err error) *problem.Problem 
 // forwardedInVain reports whether a broker has not responded in time to a request that it passes on to the leader.
 func (o *Options) forwardedInVain(f *remote.Failure) bool {
 	return !o.Controllers && f.Cause == remote.TimedOut && !f.Unsent
+}
+
+// adviseController gives the error of send the advice for a request that was forwardedInVain.
+func adviseController(err error) {
+	setFix(err, fixAskController)
+	if request, isRequest := errors.AsType[*requestError](err); isRequest {
+		request.needsController = true
+	}
 }
 
 // send calls request with the client of a node, and explains its error. If the node is the active controller, the

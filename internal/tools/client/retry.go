@@ -168,8 +168,9 @@ func ownFix(err error) string {
 	request, isRequest := p.Err.(*requestError)
 	bootstrapFailed := isRequest && request.kind == bootstrapRequest && request.Cause != remote.TimedOut
 	isRefused := isRequest && errors.Is(p, kerr.SaslAuthenticationFailed)
+	needsController := isRequest && request.needsController
 	_, isMisdirected := misdirected(p)
-	if bootstrapFailed || isRefused || p.Fix == fixAskController || isMisdirected {
+	if bootstrapFailed || isRefused || needsController || isMisdirected {
 		return p.Fix
 	}
 	return ""

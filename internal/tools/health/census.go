@@ -125,7 +125,8 @@ func (s *Status) AddCensus(c *Census) {
 	if c.mayLackVoterList(s.Outage.Cause) {
 		s.Outage.Fix += "\n" + fixDroppedVoters
 	}
-	if c.mayHaveWrongAddresses(s.Outage.Cause) {
+	s.Outage.MayHaveWrongAddresses = c.mayHaveWrongAddresses(s.Outage.Cause)
+	if s.Outage.MayHaveWrongAddresses {
 		s.Outage.Fix += "\n" + FixAddressesInLog
 	}
 	if c.mayRefuseEachOther(s.Outage.Cause) {

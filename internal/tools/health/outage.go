@@ -28,6 +28,9 @@ type Outage struct {
 	Cause Cause  `json:"cause"`
 	What  string `json:"what"`
 	Fix   string `json:"fix"` // one line for each possibility
+
+	// MayHaveWrongAddresses is set if the addresses in the metadata log may be the cause: see FixAddressesInLog.
+	MayHaveWrongAddresses bool `json:"-"`
 }
 
 const (

@@ -93,9 +93,10 @@ func (s *Survey) votersWithoutCopy() (ids []int32) {
 var fixNew = fmt.Sprintf("if the node is new, start it; if you have copied this directory as a backup, use %v instead",
 	shell.Kstorage("backup"))
 
-// noMetadata is the problem of a survey whose furthest copy is intact and empty.
-func (s *Survey) noMetadata() *problem.Problem {
-	p := newProblem(s.furthest().Path+" has no metadata", "", fixNew)
+// noMetadata is the problem of a survey whose furthest copy is intact and empty. fixStart says whether its node may
+// start.
+func (s *Survey) noMetadata(fixStart string) *problem.Problem {
+	p := newProblem(s.furthest().Path+" has no metadata", "", fixStart)
 	if s.hasNoRecords() && !s.namesVoters() {
 		p.What += " and no initial voters"
 		p.AddFix("without controller.quorum.voters, a new cluster elects no leader if all controllers have " +

@@ -78,7 +78,7 @@ func Compare(copies []*storedlog.Copy, describe Describe) *Survey {
 		s.Problems = append(s.Problems, s.checkVoters(describe)...)
 	}
 	if c := s.furthest(); c.EndOffset == 0 && !c.Corrupt && len(mismatches) == 0 { // else a start would not help
-		s.empty = s.noMetadata()
+		s.empty = s.noMetadata(fixNew)
 		s.Problems = append(s.Problems, s.empty)
 	}
 	return s
