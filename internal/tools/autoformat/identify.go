@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/features"
+	"kstorage/internal/base/parallel"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/remote"
 )
@@ -60,7 +61,7 @@ func (q Quorum) identify(ctx context.Context, timeout time.Duration) (identity, 
 func askIdentities(ctx context.Context, connect connector, addresses []string) []identity {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return remote.AskAll(addresses, func(address string) identity {
+	return parallel.Map(addresses, func(address string) identity {
 		c := connect(address)
 		defer c.Close()
 		id := identity{address: address}

@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/parallel"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/raftlog"
-	"kstorage/internal/tools/remote"
 	"kstorage/metaprops"
 )
 
@@ -30,7 +30,7 @@ type partitionFiles struct {
 
 // withPartitionFiles returns the directories with what the files in their partitions show.
 func (d directories) withPartitionFiles() directories {
-	contents := remote.AskAll(d.Dirs, d.readPartitionsIn)
+	contents := parallel.Map(d.Dirs, d.readPartitionsIn)
 	d.contents = maps.Clone(d.contents)
 	for i, dir := range d.Dirs {
 		d.contents[dir.Path] = contents[i]

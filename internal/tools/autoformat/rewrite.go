@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"kstorage/features"
-	"kstorage/internal/tools/remote"
+	"kstorage/internal/base/parallel"
 	"kstorage/internal/tools/rendezvous"
 )
 
@@ -54,7 +54,7 @@ func (n *formattedNode) clusterLevel(ctx context.Context, clusterID string) feat
 	}
 	ctx, cancel := context.WithTimeout(ctx, levelCheckTimeout)
 	defer cancel()
-	levels := remote.AskAll(n.peers(), func(address string) features.MetadataVersion {
+	levels := parallel.Map(n.peers(), func(address string) features.MetadataVersion {
 		c := connect(address)
 		defer c.Close()
 		r := ask(ctx, c, address, rendezvous.Status{}, clusterID)

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/features"
+	"kstorage/internal/base/parallel"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
-	"kstorage/internal/tools/remote"
 )
 
 // Reported is the result of a wait for levels.
@@ -209,7 +209,7 @@ func (f Features) checkMembers(ctx context.Context, n Node) error {
 
 // checkNodes returns, for each node, an error unless it reports all levels.
 func (f Features) checkNodes(ctx context.Context, nodes []Node, levels []features.Level) []error {
-	return remote.AskAll(nodes, func(n Node) error { return f.checkNode(ctx, n, levels) })
+	return parallel.Map(nodes, func(n Node) error { return f.checkNode(ctx, n, levels) })
 }
 
 func (f Features) checkNode(ctx context.Context, n Node, levels []features.Level) error {

@@ -10,9 +10,9 @@ import (
 
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/hostport"
+	"kstorage/internal/base/parallel"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
-	"kstorage/internal/tools/remote"
 )
 
 // throughBroker adds the nodes and partitions that a broker knows.
@@ -104,7 +104,7 @@ func (s *surveyor) findCaughtUpBroker(ctx context.Context, asked Node) (_ Node, 
 func (s *surveyor) firstCaughtUp(ctx context.Context, brokers []Node) (_ Node, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeFor(health.WatchTime))
 	defer cancel()
-	caughtUp := remote.AskAll(brokers, func(broker Node) bool {
+	caughtUp := parallel.Map(brokers, func(broker Node) bool {
 		if _, err := s.cluster.discovery.checkEndpointType(ctx, broker); err != nil {
 			return false
 		}

@@ -14,6 +14,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/parallel"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
@@ -52,7 +53,7 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 	v := s.view
 	ids := slices.Sorted(maps.Keys(s.addresses))
 	ids = slices.DeleteFunc(ids, func(id int32) bool { return !s.needs(v.Node(id)) })
-	reports := remote.AskAll(ids, func(id int32) nodeReport {
+	reports := parallel.Map(ids, func(id int32) nodeReport {
 		r := s.askNode(ctx, id)
 		// One lost request must not leave a feature out of an upgrade.
 		if s.Upgrade && r.configs.IsUnknown() && !r.refusesLogin {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"kstorage/internal/base/parallel"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
@@ -54,7 +55,7 @@ func lasting(judge unregisterJudge) unregisterJudge {
 func (s *surveyor) probeBroker(ctx context.Context, n *health.Node) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeFor(probeTimeout))
 	defer cancel()
-	n.BrokerProbes = remote.AskAll(n.BrokerListeners, func(address string) health.Probe {
+	n.BrokerProbes = parallel.Map(n.BrokerListeners, func(address string) health.Probe {
 		p := health.Probe{NodeID: n.ID, Address: address, Outcome: health.NoResponse}
 		if conn, err := s.cluster.options.Dial(ctx, address); err != nil {
 			p.Outcome, p.Reason = dialOutcome(remote.ClassifyDial(err))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/parallel"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/remote"
 	"kstorage/internal/tools/rendezvous"
@@ -93,7 +94,7 @@ func (s *Survey) Probe(ctx context.Context, dial wire.DialFunc, o Options) Attem
 
 // connect adds an attempt for each address that has none yet. It tries all at once, because a dead host takes seconds.
 func (attempts Attempts) connect(ctx context.Context, dial wire.DialFunc, addresses []string) {
-	results := remote.AskAll(addresses, func(address string) Attempt {
+	results := parallel.Map(addresses, func(address string) Attempt {
 		if known, tried := attempts[address]; tried {
 			return known
 		}
@@ -117,7 +118,7 @@ func (s *Survey) probeBrokers(ctx context.Context, dial wire.DialFunc, o Options
 func (c *Command) probeControllers(ctx context.Context, s *Survey, o Options) Attempts {
 	attempts := s.Probe(ctx, c.Dial, o)
 	addresses := s.controllerAddresses(o)
-	results := remote.AskAll(addresses, func(address string) Attempt {
+	results := parallel.Map(addresses, func(address string) Attempt {
 		a := attempts[address]
 		if a.Outcome == Accepted {
 			a.Empty = c.findEmptyVoter(ctx, address)

@@ -172,15 +172,3 @@ func Expired(ctx context.Context) bool {
 	deadline, hasDeadline := ctx.Deadline()
 	return ctx.Err() != nil || (hasDeadline && time.Until(deadline) <= 0)
 }
-
-// AskAll calls ask for all targets at the same time, so that one that hangs does not use up the time of the others. It
-// returns the results in the order of the targets.
-func AskAll[T, R any](targets []T, ask func(T) R) []R {
-	results := make([]R, len(targets))
-	var requests sync.WaitGroup
-	for i, target := range targets {
-		requests.Go(func() { results[i] = ask(target) })
-	}
-	requests.Wait()
-	return results
-}
