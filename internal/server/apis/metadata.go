@@ -165,10 +165,12 @@ func (v *topicView) partition(p *metadata.Partition) kmsg.MetadataResponseTopicP
 	}
 	leader := v.Image.Broker(p.Leader)
 	switch {
-	case leader == nil, !hasListener(leader, v.listener) && v.version < 6:
+	case leader == nil:
 		out.Leader, out.ErrorCode = metadata.NoLeader, kerr.LeaderNotAvailable.Code
-	case !hasListener(leader, v.listener):
+	case !hasListener(leader, v.listener) && v.version >= 6:
 		out.Leader, out.ErrorCode = metadata.NoLeader, kerr.ListenerNotFound.Code
+	case !hasListener(leader, v.listener):
+		out.Leader, out.ErrorCode = metadata.NoLeader, kerr.LeaderNotAvailable.Code
 	default:
 		out.Leader = p.Leader
 		if len(out.Replicas) < p.Replicas.Len() || len(out.ISR) < p.ISR.Len() {

@@ -284,16 +284,23 @@ func (s *Survey) startStep(p peer, o Options, format string) Step {
 	return Step{NodeID: p.nodeID, Text: text + formatAndStart, Command: format}
 }
 
+// leaveRunningStep is for a voter that waits under --auto, and can get the cluster id from the recovered controller.
+func (p peer) leaveRunningStep() Step {
+	text := "Leave " + p.name() + " running. Its disk is empty, and it joins the cluster by itself."
+	return Step{NodeID: p.nodeID, Text: text}
+}
+
 // dynamicSteps brings back one voter of a dynamic quorum.
 func (s *Survey) dynamicSteps(p peer, o Options, cluster shell.Target) []Step {
 	format := autoCommand(o.argumentsOf(p))
 	if !s.controllersServeTools() {
 		format = format.With(s.clusterIDOption()...)
 	}
-	start := s.startStep(p, o, format.String())
+	var start Step
 	if p.waitsEmpty(o.Attempts) && s.controllersServeTools() {
-		start.Text = "Leave " + p.name() + " running. Its disk is empty, and it joins the cluster by itself."
-		start.Command = ""
+		start = p.leaveRunningStep()
+	} else {
+		start = s.startStep(p, o, format.String())
 	}
 	if o.AutoJoin {
 		start.Text += " Auto-join makes it a voter, except on Kafka before 4.2."
