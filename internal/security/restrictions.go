@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/base/textfile"
 	"kstorage/internal/config/javaprops"
 )
@@ -31,8 +32,11 @@ func checkTLSProperties(get Lookup, w *warnings) {
 		if name == revocationProperty {
 			instead = "replace the CA of the revoked certificates"
 		}
-		w.addUnenforced("-D"+name+" has no effect on kstorage, which would accept connections that Kafka refuses",
-			properties[name].variable, "use Apache Kafka, or remove the option and "+instead)
+		w.addUnenforced(problem.Problem{
+			What:  "-D" + name + " has no effect on kstorage, which would accept connections that Kafka refuses",
+			Where: properties[name].variable,
+			Fix:   "use Apache Kafka, or remove the option and " + instead,
+		})
 	}
 	if file, isSet := properties[securityFileProperty]; isSet {
 		checkSecurityFile(file, suites, w)
@@ -77,8 +81,11 @@ func checkSecurityFile(file systemProperty, suites string, w *warnings) {
 	text, err := textfile.Text(raw)
 	lines, syntaxErr := javaprops.Parse(text)
 	if err := cmp.Or(err, syntaxErr); err != nil {
-		w.addUnenforced("cannot read the security properties: "+err.Error(), path+" "+option,
-			textfile.Fix(err, "correct the file"))
+		w.addUnenforced(problem.Problem{
+			What:  "cannot read the security properties: " + err.Error(),
+			Where: path + " " + option,
+			Fix:   textfile.Fix(err, "correct the file"),
+		})
 		return
 	}
 	inEffect := map[string]javaprops.Property{}
@@ -89,10 +96,12 @@ func checkSecurityFile(file systemProperty, suites string, w *warnings) {
 	for _, key := range []string{"jdk.tls.disabledAlgorithms", "jdk.certpath.disabledAlgorithms"} {
 		line := inEffect[key]
 		if used := slices.DeleteFunc(strings.Split(line.Value, ","), isUnused); len(used) > 0 {
-			what := fmt.Sprintf("%q in %s has no effect on kstorage, which may accept connections that Kafka refuses",
-				strings.TrimSpace(used[0]), key)
-			w.addUnenforced(what, fmt.Sprintf("%s line %d %s", path, line.Line, option),
-				"use Apache Kafka, or remove the option and "+restrictInstead)
+			w.addUnenforced(problem.Problem{
+				What: fmt.Sprintf("%q in %s has no effect on kstorage, which may accept connections that Kafka refuses",
+					strings.TrimSpace(used[0]), key),
+				Where: fmt.Sprintf("%s line %d %s", path, line.Line, option),
+				Fix:   "use Apache Kafka, or remove the option and " + restrictInstead,
+			})
 		}
 	}
 }

@@ -14,8 +14,9 @@ func (w *warnings) add(what, where, fix string) {
 }
 
 // addUnenforced adds a warning with the cause ErrNotEnforced.
-func (w *warnings) addUnenforced(what, where, fix string) {
-	*w = append(*w, &problem.Problem{What: what, Where: where, Fix: fix, Err: ErrNotEnforced})
+func (w *warnings) addUnenforced(p problem.Problem) {
+	p.Err = ErrNotEnforced
+	*w = append(*w, &p)
 }
 
 func (w *warnings) addAll(problems []*problem.Problem) {
