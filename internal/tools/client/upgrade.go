@@ -131,11 +131,11 @@ func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome)
 	isPreview := r.ValidateOnly && v.Step.Postponed
 	if o.Err == nil && o.Refused[i] == nil && !isPreview {
 		// The view may be older than the registration of a voter, for which the leader has waited.
-		current, why, err := f.cluster.askLastStep(ctx, v)
+		current, err := f.cluster.askLastStep(ctx, v)
 		if err != nil {
 			return Outcome{Err: err}
 		}
-		if why != "" {
+		if why := v.JudgeStep(current); why != "" {
 			return r.holdBack(ctx, f, v, i, why)
 		}
 		warning := v.StepWarning(current, r.Levels[i])
