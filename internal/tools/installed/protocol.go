@@ -35,6 +35,10 @@ func withoutOldProtocol(o format.Options, conf *config.Config) (_ format.Options
 		return o, ""
 	}
 	o.ProtocolVersion = ""
-	return o, fmt.Sprintf("%s (%s) is ignored, because it is below 3.7-IV2, and the server may be newer than Kafka %v; "+
-		"for that level, format with --kafka-version %[3]v", key, conf.Source(key), o.Server)
+	warning = fmt.Sprintf("%s (%s) is ignored, because it is below 3.7-IV2", key, conf.Source(key))
+	if o.StaticVoters { // a dynamic quorum cannot have that level with any server
+		warning += fmt.Sprintf(", and the server may be newer than Kafka %v; "+
+			"for that level, format with --kafka-version %[1]v", o.Server)
+	}
+	return o, warning
 }
