@@ -28,13 +28,13 @@ const hidden = "(hidden)"
 var passwordAssignment = sync.OnceValue(func() *regexp.Regexp {
 	names := strings.ReplaceAll(strings.Join(PasswordSettings(), "|"), ".", "[._]")
 	parameter := `[?&](?:[\w-]+\.)*(?:` + names + `)=`
-	return regexp.MustCompile(`(?i)\$\{[^}]*\}|` + parameter + `|(` + names + `)[ \t]*[=:]`)
+	return regexp.MustCompile(`(?i)\$\{[^}]*\}|` + parameter + `|(` + names + `)(?:[ \t]*[=:]|[ \t]+)`)
 })
 
 // JoinedPassword returns the name of the first password that a value sets, or "". start is the value up to the
 // password itself.
 func JoinedPassword(value string) (name, start string) {
-	if !strings.ContainsAny(value, "=:") || !NamesPassword(value) { // most runs need not compile the expression
+	if !strings.ContainsAny(value, "=: \t") || !NamesPassword(value) { // most runs need not compile the expression
 		return "", ""
 	}
 	for _, at := range passwordAssignment().FindAllStringSubmatchIndex(value, -1) {
@@ -52,8 +52,9 @@ func (l *loader) hideJoinedPasswords() {
 		p := &l.properties[i]
 		name, start := JoinedPassword(p.resolved)
 		// The options of a login module can have the names of Kafka's settings.
-		isWholeJAAS := strings.HasSuffix(p.Key, "sasl.jaas.config") && strings.HasSuffix(javatext.Trim(p.resolved), ";")
-		if name == "" || isWholeJAAS {
+		isJAAS := strings.HasSuffix(p.Key, "sasl.jaas.config") && strings.HasSuffix(javatext.Trim(p.resolved), ";")
+		isOptionOfModule := isJAAS && !strings.EqualFold(name, "sasl.jaas.config")
+		if name == "" || isOptionOfModule {
 			continue
 		}
 		p.joined = name

@@ -44,6 +44,8 @@ func TestJoinedPasswordInOtherForms(t *testing.T) {
 	for name, in := range map[string]Input{
 		"blanks":     {Content: []byte(joinedBase + "node.id=1ssl.key.password = s3same")},
 		"a query":    {Content: []byte(joinedBase + "node.id=1?assl.key.password=s3same")},
+		"no sign":    {Content: []byte(joinedBase + "node.id=1ssl.key.password s3same")},
+		"Kafka 3.9":  {Content: []byte(joinedBase + "node.id=1password.encoder.secret=s3same")},
 		"a colon":    {Content: []byte(joinedBase + "node.id=1ssl.key.password: s3same")},
 		"a prefix":   {Content: []byte(joinedBase + "node.id=1listener.name.a.plain.sasl.jaas.config=M a=s3same;")},
 		"two lines":  {Content: []byte(joinedBase + "node.id=1ssl.key.password=s3samessl.keystore.password=s3same")},
@@ -78,5 +80,13 @@ func TestValuesThatOnlyResembleAJoinedPassword(t *testing.T) {
 		if got, _, _ := c.Plugin(key); got != want && !strings.HasPrefix(key, "plugin.") { // only Java reads those
 			t.Errorf("%s has the value %s", line, got)
 		}
+	}
+}
+
+func TestJAASLineJoinedToAnother(t *testing.T) {
+	const line = `listener.name.controller.plain.sasl.jaas.config=a.Module required password="s3same";`
+	text, _ := messagesFor(Input{File: "f", Content: []byte(joinedBase + line + line)})
+	if strings.Contains(text, "s3same") || !strings.Contains(text, "a line break is missing") {
+		t.Error(text)
 	}
 }

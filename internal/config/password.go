@@ -6,8 +6,12 @@ import (
 	"strings"
 )
 
-// PasswordSettings returns the names of the settings that have Kafka's type password.
-func PasswordSettings() (names []string) {
+// formerPasswords are the settings of the type password that Kafka 4.0 has removed.
+var formerPasswords = []string{"delegation.token.master.key", "password.encoder.secret", "password.encoder.old.secret"}
+
+// PasswordSettings returns the names of the settings that have Kafka's type password, in any supported release.
+func PasswordSettings() []string {
+	names := slices.Clone(formerPasswords)
 	for i := range settings {
 		if settings[i].kind == passwordKind {
 			names = append(names, settings[i].name)
