@@ -75,7 +75,29 @@ func (c *Config) fixProtocolMap() string {
 		open = append(open, plaintext+":"+plaintext)
 	}
 	set := "set " + c.spelled(protocolsKey) + "="
-	return "to use the credentials, " + set + strings.Join(secured, ",") + "\n" +
-		"only if any client may change the cluster, " + set + strings.Join(open, ",") + "\n" +
-		"then run the command again; all nodes need the same protocol for the controllers (docs/security.md)"
+	return problem.Lines(
+		"to use the credentials, "+set+strings.Join(secured, ","),
+		c.fixAuthentication(),
+		"only if any client may change the cluster, "+set+strings.Join(open, ","),
+		"then run the command again; all nodes need the same protocol for the controllers (docs/security.md)",
+	)
+}
+
+// fixAuthentication returns what the secured listeners need besides the map to refuse an unknown client, or "".
+func (c *Config) fixAuthentication() string {
+	var lines []string
+	for _, name := range c.ControllerListenerNames {
+		keys, protocol := c.credentialsOf(name)
+		clientAuth, _, _ := c.Security(name)("ssl.client.auth")
+		hasOwnJAAS := slices.ContainsFunc(keys, func(key string) bool { return strings.HasSuffix(key, ".sasl.jaas.config") })
+		switch {
+		case protocol == "SSL" && !strings.EqualFold(clientAuth, "required"):
+			lines = append(lines, "so that clients need a certificate, also set "+
+				c.spelled(listenerPrefix(name)+"ssl.client.auth")+"=required")
+		case strings.HasPrefix(protocol, "SASL_") && !hasOwnJAAS:
+			lines = append(lines, "also write the JAAS line as "+listenerPrefix(name)+"MECHANISM.sasl.jaas.config, "+
+				"because a listener reads no other")
+		}
+	}
+	return problem.Lines(lines...)
 }

@@ -67,3 +67,25 @@ func TestCheckProtocolMap(t *testing.T) {
 		})
 	}
 }
+
+// The map alone would encrypt, but still admit any client, or leave the listener without its users.
+func TestFixOfProtocolMapAuthenticatesClients(t *testing.T) {
+	const (
+		controller = "process.roles=controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n" +
+			"listeners=CONTROLLER://host:9093\ncontroller.quorum.bootstrap.servers=host:9093\n"
+		store       = "ssl.keystore.location=node.p12\n"
+		certificate = "also set listener.name.controller.ssl.client.auth=required"
+	)
+	for lines, want := range map[string]string{
+		store:                                 certificate,
+		store + "ssl.client.auth=requested\n": certificate,
+		store + "ssl.client.auth=required\n":  "",
+		"sasl.jaas.config=M required;\n":      "as listener.name.controller.MECHANISM.sasl.jaas.config",
+		store + "listener.name.controller.plain.sasl.jaas.config=M required;\n": "",
+	} {
+		fix := mustParse(t, controller+lines).CheckProtocolMap().Fix
+		if !strings.Contains(fix, want) || strings.Contains(fix, "also") != (want != "") {
+			t.Errorf("%q: %s", lines, fix)
+		}
+	}
+}
