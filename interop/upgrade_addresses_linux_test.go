@@ -87,6 +87,7 @@ func TestUpgradeKeepsTheQuorum(t *testing.T) {
 			s.addLine(t, ofBroker, serversKey+"="+listed) // without it, the broker never finds the restarted voter
 			s.restart(t, ofBroker)
 			s.advertiseEntry(t, 0)
+			s.addLine(t, 0, "controller.quorum.voters=1@"+listed)
 			s.restart(t, 0)
 			requireBroker(t, s)
 			if again := s.upgrade(t, throughBroker, guide); again.exit != 0 || strings.Contains(again.stdout, "left out") {

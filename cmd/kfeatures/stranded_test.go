@@ -73,6 +73,12 @@ func TestLoopbackListBesideBrokerOnAnotherMachine(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		run(throughVoter, guideLine).require(t, 0, stepIsLeftOut, "node 2 may run on another machine")
 
+		q.advertiseInTurn([]string{"4f2a9c:9093"}) // the voter's list does not show that the broker reaches that name
+		q.voters[0].resolved = map[string]string{"4f2a9c:9093": "kafka1:9093"}
+		q.voters[0].kfeatures(left[:1], guideLine).
+			require(t, 0, stepIsLeftOut, "write it into the controller.quorum.voters of the voters too")
+
+		q.voters[0].configure("controller.quorum.voters=1@kafka1:9093")
 		q.advertiseInTurn(threeMachines[:1])
 		run(throughVoter, guideLine).require(t, 0, "kraft.version was upgraded to 1")
 	})

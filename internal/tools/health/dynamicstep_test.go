@@ -18,7 +18,7 @@ func stepOf(request UpgradeRequest, entries, advertised string) DynamicStep {
 		return addresses
 	}
 	return DynamicStep{Request: request, LeaderID: 1, Listener: "CONTROLLER", Entries: byID(entries),
-		Advertised: evidence.Of(byID(advertised)), Elsewhere: evidence.Of[[]int32](nil)}
+		Advertised: evidence.Of(byID(advertised)), Others: evidence.Of(map[int32][]string{})}
 }
 
 func TestStepWithAddressesThatNameNoMachine(t *testing.T) {
@@ -59,7 +59,7 @@ func TestAdviceTakesNoExampleFromTheLeadersEntry(t *testing.T) {
 	} {
 		want := "take the address by which the other nodes list it in controller.quorum.voters, and write that into its " +
 			"advertised.listeners, beside its other listeners, as in " + example + "\nthen restart one voter at a time, " +
-			"and wait ten seconds after the last restart\nif Kafka's image refuses that setting, see docs/dynamic-quorum.md"
+			"and wait ten seconds after the last restart\nif Kafka's image refuses advertised.listeners, see docs/dynamic-quorum.md"
 		if got := stepOf(WithRelease, "private:1 b:1 c:1", advertised).Obstacle(); !strings.HasSuffix(got, want) {
 			t.Errorf("%s: %q", advertised, got)
 		}
@@ -129,25 +129,25 @@ func TestReleaseReplacesNoHostWithAnother(t *testing.T) {
 func TestLoopbackListNeedsAllNodesOnLoopback(t *testing.T) {
 	for name, c := range map[string]struct {
 		ofVoter, ofOther Node
-		seesAllBrokers   bool
+		hidesBrokers     bool
 		doubt            string
 	}{
-		"no other address":  {seesAllBrokers: true},
-		"a combined voter":  {ofVoter: Node{BrokerAddress: evidence.Of("a:2")}, seesAllBrokers: true},
-		"a local broker":    {ofOther: Node{BrokerAddress: evidence.Of("127.0.0.1:2")}, seesAllBrokers: true},
+		"no other address":  {},
+		"a combined voter":  {ofVoter: Node{BrokerAddress: evidence.Of("a:2")}},
+		"a local broker":    {ofOther: Node{BrokerAddress: evidence.Of("127.0.0.1:2")}},
 		"a named broker":    {ofOther: Node{BrokerAddress: evidence.Of("b:2")}, doubt: "node 2 may run on another"},
 		"a second listener": {ofOther: Node{BrokerListeners: []string{"localhost:2", "b:3"}}, doubt: "node 2 may run"},
 		"a controller":      {ofOther: Node{ControllerAddress: evidence.Of("b:1")}, doubt: "node 2 may run"},
-		"unseen brokers":    {doubt: "cannot see all brokers"},
+		"unseen brokers":    {hidesBrokers: true, doubt: "cannot see all brokers"},
 	} {
 		v := cluster{voters: ids(1)}.view()
 		c.ofVoter.ID, c.ofOther.ID = 1, 2
 		v.Nodes = map[int32]*Node{1: &c.ofVoter, 2: &c.ofOther}
-		v.HasFencedBrokers = evidence.Is(c.seesAllBrokers)
+		v.HasFencedBrokers = evidence.Is(!c.hidesBrokers)
 		for _, advertised := range []evidence.Value[Advertised]{evidence.Of(Advertised{1: "localhost:1"}), {}} {
 			step := stepOf(WithRelease, "localhost:1", "")
 			step.Advertised = advertised
-			step.Elsewhere = v.NodesElsewhere(v.Watch.Last)
+			step.Others = v.OtherAddresses(v.Watch.Last)
 			if got := v.JudgeStep(step); !strings.Contains(got, c.doubt) || (got == "") != (c.doubt == "") {
 				t.Errorf("%s, with %v: %q", name, advertised, got)
 			}
@@ -155,6 +155,16 @@ func TestLoopbackListNeedsAllNodesOnLoopback(t *testing.T) {
 			if got := v.JudgeStep(step); got != "" {
 				t.Errorf("%s, by name: %q", name, got)
 			}
+		}
+	}
+}
+
+func TestLoopbackListBesideAnAdvertisedName(t *testing.T) {
+	for ofBroker, isLeftOut := range map[string]bool{"a:2": false, "A:2": false, "b:2": true} {
+		step := stepOf(WithRelease, "localhost:1", "a:1")
+		step.Others = evidence.Of(map[int32][]string{2: {ofBroker}})
+		if got := step.Obstacle(); (got != "") != isLeftOut {
+			t.Errorf("%s: %q", ofBroker, got)
 		}
 	}
 }

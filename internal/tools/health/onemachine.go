@@ -20,20 +20,21 @@ func (q *Quorum) ListsLoopback() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(entries)), isLoopback)
 }
 
-// NodesElsewhere returns the registered nodes that may run on another machine than the voters of q, because they
-// advertise a machine's address. A stopped broker counts too, so an empty result needs all registrations of brokers.
-func (v *View) NodesElsewhere(q *Quorum) evidence.Value[[]int32] {
-	var ids []int32
-	for _, n := range v.sortedNodes() {
+// OtherAddresses returns what the registered nodes besides the voters of q advertise, by node id. It leaves out the
+// addresses that name no machine. A stopped broker counts too, so the view must have all registrations of brokers.
+func (v *View) OtherAddresses(q *Quorum) evidence.Value[map[int32][]string] {
+	if !v.HasFencedBrokers.IsYes() {
+		return evidence.Missing[map[int32][]string]("this command cannot see all brokers")
+	}
+	others := map[int32][]string{}
+	for _, n := range v.Nodes {
 		_, isVoter := q.Voter(n.ID)
-		if !isVoter && slices.ContainsFunc(n.advertised(), addressing.NamesMachine) {
-			ids = append(ids, n.ID)
+		named := slices.DeleteFunc(n.advertised(), func(address string) bool { return !addressing.NamesMachine(address) })
+		if !isVoter && len(named) > 0 {
+			others[n.ID] = named
 		}
 	}
-	if ids == nil && !v.HasFencedBrokers.IsYes() {
-		return evidence.Missing[[]int32]("this command cannot see all brokers")
-	}
-	return evidence.Of(ids)
+	return evidence.Of(others)
 }
 
 // advertised returns the addresses of the node that the client has seen.
@@ -48,8 +49,15 @@ func (n *Node) advertised() []string {
 }
 
 func (s DynamicStep) hasNoNodeElsewhere() bool {
-	ids, known := s.Elsewhere.Get()
-	return known && ids == nil
+	others, known := s.Others.Get()
+	return known && len(others) == 0
+}
+
+// isHostOfAllNodes reports whether the other nodes are known to advertise no machine besides that of an address.
+func (s DynamicStep) isHostOfAllNodes(address string) bool {
+	others, known := s.Others.Get()
+	hasOtherHost := func(other string) bool { return !addressing.SameHost(other, address) }
+	return known && !slices.ContainsFunc(slices.Concat(slices.Collect(maps.Values(others))...), hasOtherHost)
 }
 
 // isOnOneMachine reports whether all voters are listed on loopback, and no other node advertises a machine's address.
@@ -66,8 +74,8 @@ func (s DynamicStep) listsMachine() bool {
 
 // doubtOfOneMachine says why the voters' loopback entries do not show that all nodes run on one machine.
 func (s DynamicStep) doubtOfOneMachine() string {
-	if ids, known := s.Elsewhere.Get(); known {
-		return problem.Named("node", ids) + " may run on another machine"
+	if others, known := s.Others.Get(); known {
+		return problem.Named("node", slices.Sorted(maps.Keys(others))) + " may run on another machine"
 	}
-	return s.Elsewhere.Reason() + ", and one may run on another machine"
+	return s.Others.Reason() + ", and one may run on another machine"
 }

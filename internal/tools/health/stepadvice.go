@@ -49,9 +49,13 @@ func (s DynamicStep) describe(doubtful []addressing.Replacement) string {
 			"broker at a time, or a broker of Kafka 4.2 or newer can keep looking for a voter at its former address",
 		"for each such voter, take the address by which the other nodes list it in controller.quorum.voters, and write " +
 			"that into its advertised.listeners, beside its other listeners, as in " + s.example(doubtful),
-		"then restart one voter at a time, and " + awaitNewAddress,
-		"if Kafka's image refuses that setting, see docs/dynamic-quorum.md",
 	}
+	if s.mayBeOnOneMachine() {
+		lines = append(lines, "write it into the controller.quorum.voters of the voters too, so that this command sees it")
+	}
+	lines = append(lines,
+		"then restart one voter at a time, and "+awaitNewAddress,
+		"if Kafka's image refuses advertised.listeners, see docs/dynamic-quorum.md")
 	return strings.Join(append(lines, s.otherWaysOut(doubtful)...), "\n")
 }
 
