@@ -246,7 +246,16 @@ func TestUpgradeStoresTheBrokersMinimum(t *testing.T) {
 func TestTwoMinimumsAreKept(t *testing.T) {
 	withBrokers(t, "2", "3", func(q *frontedQuorum) {
 		const wayOut = "range from 2 to 3\n  choose the value N, and run:\n    kafka-configs.sh "
+		const notYet = "that works only after the upgrade"
+		for _, preview := range []string{"plan", "plan --release-version 4.4", "upgrade --latest --dry-run"} {
+			if got := q.run(preview); strings.Count(got.stderr, notYet) != 1 {
+				q.t.Errorf("%s: %+v", preview, got)
+			}
+		}
 		q.run(guideLine).require(q.t, 0, elrLeftOut, wayOut)
+		if got := q.run("plan --release-version 4.4"); strings.Contains(got.stderr, notYet) {
+			q.t.Errorf("the way out works now: %+v", got)
+		}
 		q.run(enableELR).require(q.t, 1, "range from 2 to 3.\n", "fix:   choose the value N, and run:\n")
 		q.requireState("", false)
 

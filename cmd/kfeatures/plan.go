@@ -77,6 +77,7 @@ func (s *session) plan(ctx context.Context, o *planOptions) error {
 	s.WarnAll(plan.Warnings)
 	s.WarnAll(v.RegistrationWarnings(plan.Levels))
 	s.WarnAll(v.StorePreview(plan.Levels))
+	plan.LeftOut = v.Previewed(plan.LeftOut)
 	s.warnOfLeftOut(plan.LeftOut)
 	if client.ExcludesKafka(plan.Levels) && !client.ExcludesKafka(v.Levels) {
 		s.Warn(s.kafkaCannotJoin(health.VersionIn(plan.Levels)))

@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"slices"
 
 	"kstorage/features"
 	"kstorage/internal/base/shell"
@@ -47,6 +48,19 @@ func advice(instruction string, commands ...shell.Command) string {
 		text += fmt.Sprintf("\n  %v", c)
 	}
 	return text
+}
+
+// Previewed returns the levels as a plan or a dry run reports them. A way out may need a metadata.version that only the
+// upgrade gives the cluster.
+func (v *View) Previewed(leftOut []LeftOut) []LeftOut {
+	previewed := slices.Clone(leftOut)
+	for i, l := range previewed {
+		needed, _ := features.Requirements(l.Level) // a release has only known levels
+		if v.EnablesELR(l.Level) && slices.ContainsFunc(needed, v.Raises) {
+			previewed[i].Reason += "\nthat works only after the upgrade, because the feature needs a newer metadata.version"
+		}
+	}
+	return previewed
 }
 
 // safeLevels separates the levels without an Obstacle from the others.
