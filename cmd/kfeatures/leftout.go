@@ -20,18 +20,9 @@ func (u *levelUpdate) leaveOutHeldBack() {
 	}
 }
 
-// warnOfLeftOut prints the way out below each reason, because a warning itself has only one line.
 func (s *session) warnOfLeftOut(leftOut []health.LeftOut) {
 	for _, l := range leftOut {
-		if s.JSON {
-			s.Warn(l.Warning())
-			continue
-		}
-		lines := strings.Split(l.Warning(), "\n")
-		s.Warn(lines[0])
-		for _, line := range lines[1:] {
-			s.Note("  " + line)
-		}
+		s.WarnWithSteps(l.Warning())
 	}
 }
 

@@ -142,6 +142,20 @@ func TestWarnAndNote(t *testing.T) {
 	}
 }
 
+func TestWarnWithSteps(t *testing.T) {
+	const text = "why\nrun:\n  ask \x1bhost"
+	s, _, stderr := streams(false)
+	s.WarnWithSteps(text)
+	if want := "WARNING: why\n  run:\n    ask \\x1bhost\n"; stderr.String() != want {
+		t.Errorf("got %q, want %q", stderr, want)
+	}
+	s, _, stderr = streams(true)
+	s.WarnWithSteps(text)
+	if stderr.Len() > 0 || !slices.Equal(s.Document().Warnings, []string{text}) {
+		t.Errorf("stderr %q, warnings %q", stderr, s.Document().Warnings)
+	}
+}
+
 func TestResult(t *testing.T) {
 	type result struct {
 		Document
