@@ -23,6 +23,14 @@ func (v BrokerView) Registration() *Broker { return v.image.Broker(v.broker) }
 // Brokers returns the registrations of all brokers, sorted by id.
 func (v BrokerView) Brokers() []*Broker { return v.image.Brokers() }
 
+// ImposedMinInSync returns the min.insync.replicas of all brokers, if the cluster has eligible leader replicas.
+func (v BrokerView) ImposedMinInSync() (value int, isImposed bool) {
+	if v.image.FeatureLevel(EligibleReplicasFeature) == 0 {
+		return 0, false
+	}
+	return v.image.SharedMinInSync()
+}
+
 // TopicID returns the id of a topic that has a replica on the broker.
 func (v BrokerView) TopicID(name string) uuid.UUID {
 	topic, _ := v.image.TopicByName(name)

@@ -24,6 +24,9 @@ import (
 //	no topic, no Kafka broker   the broker stores its value, because no other broker or client relies on the old one
 //	no topic                    it waits for the operator
 //	topics                      it warns: a missing broker would not protect them, but only leave them fewer replicas
+//
+// A formatted broker warns if its own log has a lower value. Its operator may have raised the value in the file, which
+// was enough before that feature.
 
 const minInSyncKey = "min.insync.replicas"
 
@@ -35,10 +38,9 @@ const controllersLine = "on the controllers, the line counts only before their f
 
 // overriddenMinInSync says that the broker's value has no effect, or returns "".
 func overriddenMinInSync(conf *config.Config, image *metadata.Image) string {
-	text, isSet := image.Config(config.OfServer, "", minInSyncKey)
-	applied, err := strconv.Atoi(text)
+	applied, isSet := image.SharedMinInSync()
 	wanted := conf.Int(minInSyncKey)
-	if !isSet || err != nil || applied >= wanted {
+	if !isSet || applied >= wanted {
 		return ""
 	}
 	return fmt.Sprintf("%s=%d (%s) has no effect, because the cluster has %d for all brokers",
@@ -123,8 +125,8 @@ func (n *joiningNode) sendMinInSync(ctx context.Context, leader *remote.Client) 
 	default:
 		return err
 	}
-	n.clusterChange = fmt.Sprintf("The cluster is new, so this broker %s its %s=%d (%s) for all brokers.",
-		verb, minInSyncKey, wanted, n.Config.Source(minInSyncKey))
+	n.clusterChange = fmt.Sprintf("The cluster is new, so this broker %s its %s=%d (%s) for all brokers. From then on, "+
+		"the stored value overrides the files of the brokers.", verb, minInSyncKey, wanted, n.Config.Source(minInSyncKey))
 	return err
 }
 
@@ -153,5 +155,20 @@ func (n *joiningNode) warnOfMinInSync(view clusterView) {
 	}
 	wanted := strconv.Itoa(n.Config.Int(minInSyncKey))
 	raise := health.SetMinISRCommand(shell.Target{"--bootstrap-server", "BROKER"}, wanted)
-	n.warn("%s; %s; to raise the cluster's value, run %v", overridden, controllersLine, raise)
+	n.warn("%s; %s; to raise the cluster's value, run this only while no partition is offline: %v",
+		overridden, controllersLine, raise)
+}
+
+// warnOfMinimum judges by the broker's own log, and prints no command. That log may be outdated, so a command
+// could lower the cluster's value. And a change while the broker is down can leave its partitions offline.
+func (n *formattedNode) warnOfMinimum(view metadata.BrokerView) {
+	applied, isImposed := view.ImposedMinInSync()
+	wanted := n.Config.Int(minInSyncKey)
+	if n.Kstorage || !isImposed || applied >= wanted {
+		return
+	}
+	n.warn("when this broker last ran, the cluster had %s=%d for all brokers, which overrides the %d (%s). Once all "+
+		"brokers are up, check and raise the cluster's value as in docs/configuration.md#mininsyncreplicas. To keep "+
+		"the cluster's value instead, remove the setting from this broker",
+		minInSyncKey, applied, wanted, n.Config.Source(minInSyncKey))
 }

@@ -1,15 +1,21 @@
 package autoformat
 
 import (
+	"context"
+	"net"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 )
 
 var (
@@ -17,7 +23,8 @@ var (
 	otherBroker = &record.RegisterBroker{Version: 3, BrokerID: 7, Fenced: true}
 )
 
-const storedNote = `\nnote: [^\n]* this broker has stored its min.insync.replicas=3 \(F line 7\) [^\n]*$`
+const storedNote = `\nnote: [^\n]* this broker has stored its min.insync.replicas=3 \(F line 7\) ` +
+	`[^\n]*overrides the files[^\n]*$`
 
 // The broker's file has min.insync.replicas=3, and the cluster has 1.
 func TestFirstBrokerStoresItsMinInSync(t *testing.T) {
@@ -25,7 +32,8 @@ func TestFirstBrokerStoresItsMinInSync(t *testing.T) {
 		stores = "passes" + storedNote
 		waits  = waitsFor + "the cluster to get min.insync.replicas=3.*only before their first start" +
 			".*raise the cluster's value: kafka-configs.sh --bootstrap-controller n2:9093 --alter "
-		warns = "passes\nmin.insync.replicas=3 .* has no effect.*only before their first start[^\n]*$"
+		warns = "passes\nmin.insync.replicas=3 .* has no effect.*only before their first start" +
+			".*only while no partition is offline: kafka-configs.sh [^\n]*$"
 		alter = kmsg.IncrementalAlterConfigs
 	)
 	// The request of another broker arrives right after the first one of this broker.
@@ -142,4 +150,58 @@ func TestFailedFormattingNamesTheStoredMinInSync(t *testing.T) {
 		m.failFormatting("d1")
 		matches(t, waysToJoin["auto"](m), ioError+".*"+storedNote)
 	})
+}
+
+// The broker's file has min.insync.replicas=2, and no controller runs.
+func TestFormattedBrokerNamesAnOverriddenMinInSync(t *testing.T) {
+	const (
+		silent = "nothing$"
+		warns  = `nothing\nwhen this broker last ran, the cluster had min.insync.replicas=1 [^\n]*` +
+			`overrides the 2 \(F line 9\)[^\n]* docs/configuration.md#mininsyncreplicas\. To keep [^\n]*$`
+	)
+	replay := func(r record.Record) func(*usedBroker) { return func(b *usedBroker) { b.replay(r) } }
+	appendValue := func(value string) func(*usedBroker) {
+		return func(b *usedBroker) { b.appendToLog(record.Entry{Value: snapshot.Encode(minInSyncRecord(value))}) }
+	}
+	for _, c := range []struct {
+		name, roles string
+		change      func(*usedBroker)
+		want        string
+	}{
+		{"a broker", "broker", func(*usedBroker) {}, warns},
+		{"a combined node", "broker,controller", func(*usedBroker) {}, warns},
+		{"a dry run", "broker", func(b *usedBroker) { b.dryRun = true }, warns},
+		{"a value with blanks", "broker", replay(minInSyncRecord(" 1 ")), warns},
+		{"a higher value of a topic", "broker", replay(&record.Config{
+			ResourceType: config.OfTopic, ResourceName: "a", Name: minInSyncKey, Value: new("2"),
+		}), warns},
+		{"the cluster's value was raised", "broker", appendValue("2"), silent},
+		{"the cluster's value is higher", "broker", appendValue("3"), silent},
+		{"the line was removed", "broker", func(b *usedBroker) { b.settings = b.settings[:len(b.settings)-1] }, silent},
+		{"the cluster's value was deleted", "broker",
+			replay(&record.Config{ResourceType: config.OfServer, Name: minInSyncKey}), silent},
+		{"the feature is off", "broker", replay(&record.FeatureLevel{Name: metadata.EligibleReplicasFeature}), silent},
+		{"a kstorage broker with a new disk", "broker", func(b *usedBroker) {
+			b.kstorage = true
+			b.set("log.dirs=$/d1,$/d2,$/d3")
+		}, silent},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			b := newUsedBroker(t, c.roles)
+			b.replay(&record.FeatureLevel{Name: metadata.EligibleReplicasFeature, FeatureLevel: 1})
+			b.replay(minInSyncRecord("1"))
+			b.set("min.insync.replicas=2")
+			c.change(b)
+			o := b.options()
+			o.Dial = func(_ context.Context, address string) (net.Conn, error) {
+				t.Errorf("the broker has connected to %s", address)
+				return nil, syscall.ECONNREFUSED
+			}
+			got := textOf(Run(t.Context(), o))
+			matches(t, got, c.want)
+			if strings.Contains(got, "kafka-configs") {
+				t.Errorf("a command from an outdated log could lower the value:\n%s", got)
+			}
+		})
+	}
 }
