@@ -120,7 +120,7 @@ func (n *joiningNode) sendMinInSync(ctx context.Context, leader *remote.Client) 
 		verb = "would store"
 	case err == nil:
 		verb = "has stored"
-	case !n.DryRun && mayHaveEffect(err):
+	case !n.DryRun && remote.Classify(err).MayHaveTakenEffect():
 		verb = "has asked the leader to store"
 	default:
 		return err
@@ -128,13 +128,6 @@ func (n *joiningNode) sendMinInSync(ctx context.Context, leader *remote.Client) 
 	n.clusterChange = fmt.Sprintf("The cluster is new, so this broker %s its %s=%d (%s) for all brokers. From then on, "+
 		"the stored value overrides the files of the brokers.", verb, minInSyncKey, wanted, n.Config.Source(minInSyncKey))
 	return err
-}
-
-// mayHaveEffect reports whether a failed request may have been committed, as when the leader resigns meanwhile.
-func mayHaveEffect(err error) bool {
-	f := remote.Classify(err)
-	isRefused := f.Cause == remote.Refused && f.Final
-	return !f.Unsent && !isRefused
 }
 
 // cannotStoreMinInSync returns the obstacle for a failed request. The next attempt reads the cluster's value first.

@@ -34,7 +34,7 @@ func (ch change) send(ctx context.Context, c *Cluster) error {
 			return nil
 		}
 		f := remote.Classify(err)
-		if mayHaveTakenEffect(f) {
+		if f.MayHaveTakenEffect() {
 			uncertain = true
 		}
 		if refusal, isRefusal := errors.AsType[*remote.Refusal](f); isRefusal {
@@ -52,13 +52,4 @@ func (ch change) send(ctx context.Context, c *Cluster) error {
 
 func (ch change) query(ctx context.Context, client *remote.Client) (kmsg.Response, error) {
 	return remote.Query[kmsg.Response](ctx, client, ch.request)
-}
-
-// mayHaveTakenEffect reports whether a change that has failed may be made anyway. A leader that resigns, or runs out of
-// time, may have appended the record.
-func mayHaveTakenEffect(f *remote.Failure) bool {
-	if f.Cause == remote.Refused {
-		return isNotLeader(f) || errors.Is(f, kerr.RequestTimedOut)
-	}
-	return !f.Unsent
 }

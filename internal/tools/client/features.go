@@ -129,7 +129,7 @@ func (f Features) update(ctx context.Context, levels []features.Level, t Upgrade
 		}
 		q := updateRequest(levels, t, validateOnly, c.options.Settings.RequestTimeout)
 		response, err := ask[*kmsg.UpdateFeaturesResponse](ctx, c, n, q)
-		if err == nil || !remote.Classify(err).Unsent {
+		if err == nil || remote.Classify(err).MayHaveTakenEffect() {
 			mayHaveArrived = true
 		}
 		if err != nil {

@@ -94,10 +94,13 @@ func (c *Cluster) storeMinISR(ctx context.Context, value int, validateOnly bool)
 		if err != nil || found != health.NotSet {
 			return err
 		}
-		mayHaveArrived = !validateOnly
-		return c.setMinISR(ctx, n, value, validateOnly)
+		err = c.setMinISR(ctx, n, value, validateOnly)
+		if err != nil && remote.Classify(err).MayHaveTakenEffect() {
+			mayHaveArrived = true
+		}
+		return err
 	})
-	if err != nil && mayHaveArrived {
+	if err != nil && mayHaveArrived && !validateOnly {
 		err = maybeDone(err, "that keeps each broker's value, so repeat the upgrade")
 	}
 	return found, err

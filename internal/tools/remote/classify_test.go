@@ -46,6 +46,28 @@ func TestClassify(t *testing.T) {
 	}
 }
 
+func TestMayHaveTakenEffect(t *testing.T) {
+	refusal := func(code *kerr.Error) error { return Refuse(kmsg.IncrementalAlterConfigs, code.Code, nil) }
+	for name, test := range map[string]struct {
+		err  error
+		want bool
+	}{
+		"a lost response":                {wire.ErrDisconnected, true},
+		"no response in time":            {context.DeadlineExceeded, true},
+		"the leader has resigned":        {refusal(kerr.NotController), true},
+		"the leader has run out of time": {refusal(kerr.RequestTimedOut), true},
+		"a proxy has lost the leader":    {refusal(kerr.NetworkException), true},
+		"no permission":                  {refusal(kerr.ClusterAuthorizationFailed), false},
+		"an invalid value":               {refusal(kerr.InvalidConfig), false},
+		"a refused connection":           {ClassifyDial(syscall.ECONNREFUSED), false},
+		"a refused check of the id":      {&Failure{Cause: Refused, Unsent: true, Err: refusal(kerr.NotController)}, false},
+	} {
+		if got := Classify(test.err).MayHaveTakenEffect(); got != test.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
 // Only a rejection shows that a server runs. The port of a stopped container accepts a connection and closes it.
 func TestIsRejected(t *testing.T) {
 	inTLS := func(err error) error { return classifyAuth(&wire.AuthError{TLS: true, Err: err}) }

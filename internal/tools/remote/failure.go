@@ -68,6 +68,14 @@ func (f *Failure) At(node string) string {
 	return node + ": " + f.Reason
 }
 
+// MayHaveTakenEffect reports whether the change that a failed request asks for may be made anyway. Only a final refusal
+// is a decision. With any other code, such as that of a leader that has resigned or run out of time, the leader may
+// have appended the record.
+func (f *Failure) MayHaveTakenEffect() bool {
+	isDecided := f.Cause == Refused && f.Final
+	return !f.Unsent && !isDecided
+}
+
 // IsDown reports whether nothing accepts connections at the address. A node may be about to start there.
 func (f *Failure) IsDown() bool {
 	return f.Cause == ConnectionRefused || f.Cause == HostSilent || f.Cause == NoNetwork
