@@ -155,8 +155,15 @@ func (d directories) lacksUnexplainedDisk(view metadata.BrokerView, lost []repli
 	for _, r := range lost {
 		delete(explained, r.Directory(d.nodeID))
 	}
-	registered := slices.Clone(view.Registration().LogDirs)
-	return d.lacksDisk(slices.DeleteFunc(registered, func(id uuid.UUID) bool { return explained[id] }))
+	had := slices.Clone(view.Registration().LogDirs)
+	// A directory that fails while Kafka runs leaves the registration, but its replicas keep its id. As long as log.dirs
+	// has a failed directory, Kafka keeps such replicas offline. Otherwise it starts them empty.
+	if d.failedDisks() == 0 {
+		for _, r := range lost {
+			had = append(had, r.Directory(d.nodeID))
+		}
+	}
+	return d.lacksDisk(slices.DeleteFunc(had, func(id uuid.UUID) bool { return explained[id] }))
 }
 
 // lostReplicas returns the replicas that the node has neither in log.dirs nor misplaced.

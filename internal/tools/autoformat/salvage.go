@@ -100,7 +100,7 @@ func (n *joiningNode) judgeSalvage(image *metadata.Image) *problem.Problem {
 //
 // The sign of that is an empty data directory beside a formatted one. A broker whose data directories are all empty may
 // be a pod that loses them at each start, or a new machine after a disaster. And an operator who has taken a disk out
-// of log.dirs, or whose disk Kafka has reported as failed, knows of the loss.
+// of log.dirs knows of the loss.
 func (d directories) onlyReplicasOfUnmountedDisk(view metadata.BrokerView) []replica {
 	isPartlyEmpty := len(d.dataDirs(metaprops.Empty)) > 0 && len(d.dataDirs(metaprops.Formatted)) > 0
 	if !isPartlyEmpty || view.Registration() == nil {

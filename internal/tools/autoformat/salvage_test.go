@@ -36,6 +36,9 @@ func (b *usedBroker) crash() {
 	b.remove("d1/"+logdir.CleanShutdownName, "d2/"+logdir.CleanShutdownName)
 }
 
+// reportD2 is what the controller does when the running broker reports that d2 has failed.
+func (b *usedBroker) reportD2() { b.register(b.ids[0]) }
+
 // follow leaves broker 2 alone in the ISR of a topic.
 func (b *usedBroker) follow(topic string, directory uuid.UUID, leader int32) {
 	known, _ := b.image.TopicByName(topic)
@@ -63,6 +66,10 @@ func TestOnlyReplicaOnAnUnmountedDisk(t *testing.T) {
 		want     string
 	}{
 		{"a data disk", func(b *usedBroker) { b.remove("d2") }, waits + "b-0" + ways + drop + again + "to wait longer"},
+		{"a disk that has dropped out while Kafka ran", func(b *usedBroker) {
+			b.reportD2()
+			b.remove("d2")
+		}, waits + "b-0" + ways + drop + again},
 		{"the disk with the metadata", func(b *usedBroker) {
 			metadataInD1(b)
 			b.remove("d1")
@@ -89,9 +96,32 @@ func TestOnlyReplicaOnAnUnmountedDisk(t *testing.T) {
 		{"all disks are empty", func(b *usedBroker) { b.remove("m", "d1", "d2") }, "joined" + warns + "a-0, b-0"},
 		{"only the metadata disk lasts", func(b *usedBroker) { b.remove("d1", "d2") }, "nothing" + warns + "a-0, b-0"},
 		{"the disk is out of log.dirs", (*usedBroker).dropD2, "nothing" + warns + "b-0"},
-		{"Kafka has reported the failure of the disk", func(b *usedBroker) {
-			b.register(b.ids[0])
+		{"a new disk for a failed one with replicated partitions", func(b *usedBroker) {
+			b.assign("b", b.ids[1], 1, 2)
+			b.follow("b", b.ids[1], 2)
+			b.reportD2()
 			b.remove("d2")
+		}, "nothing\nthe cluster knows broker 1 with another disk\\. [^\n]*$"},
+		{"a failed disk is listed", func(b *usedBroker) {
+			b.reportD2()
+			b.remove("d2/b-0")
+			b.failD2()
+		}, "nothing$"},
+		{"a failed disk is out of log.dirs", func(b *usedBroker) {
+			b.reportD2()
+			b.dropD2()
+		}, "nothing" + warns + "b-0"},
+		{"a disk is added after Kafka has replaced the lost replica", func(b *usedBroker) {
+			b.reportD2()
+			b.drainD2()
+			b.assign("b", b.ids[0], 1)
+			b.set("log.dirs=$/d1,$/d3")
+		}, "nothing$"},
+		{"a disk is added beside one whose failure Kafka has reported", func(b *usedBroker) {
+			b.reportD2()
+			b.remove("d2/b-0")
+			b.failD2()
+			b.set("log.dirs=$/d1,$/d2,$/d3")
 		}, "nothing$"},
 		{"a disk is added beside a failed one", func(b *usedBroker) {
 			b.remove("d2/b-0")
@@ -123,6 +153,18 @@ func TestUnmountedDiskOfTheOnlyController(t *testing.T) {
 
 		b.mkdir("d2/c-0")
 		b.expect(b.options(), `error\nbroker 1 lacks the disk with the only replicas of b-0.*--accept-lost-replicas`)
+		accepting := b.options()
+		accepting.AcceptLostReplicas = true
+		b.expect(accepting, `nothing\n.*only replica of b-0.*starts because of --accept-lost-replicas`)
+		b.expect(b.options(), `nothing\n.*only replica of b-0[^\n]*$`)
+	})
+}
+
+func TestStartAfterTheAcceptedLossOfAFailedDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBrokerWithOnlyReplicas(t, "broker")
+		b.reportD2()
+		b.remove("d2")
 		accepting := b.options()
 		accepting.AcceptLostReplicas = true
 		b.expect(accepting, `nothing\n.*only replica of b-0.*starts because of --accept-lost-replicas`)
