@@ -42,6 +42,7 @@ func (s *session) formatAuto(
 		DryRun:             o.dryRun.On,
 		Timeout:            timeout,
 		AcceptLostReplicas: o.acceptLostReplicas.On,
+		WriteTopicIDs:      o.writeTopicIDs.On,
 		Waits:              s.noteWait,
 	})
 	if err != nil {

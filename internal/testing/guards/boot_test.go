@@ -128,6 +128,7 @@ func (w *world) bootNodes(nodes ...*node) (refusals []refusal) {
 			result, err := autoformat.Run(w.ctx, b.options)
 			w.mu.Lock()
 			defer w.mu.Unlock()
+			w.readTopicIDs(b.node)
 			if err != nil {
 				w.logf("%v: format --auto says no: %s", b.node, textOf(err))
 				w.count("format --auto: no")
@@ -173,7 +174,8 @@ func (w *world) prepareBoot(n *node) boot {
 	return boot{
 		node: n,
 		options: autoformat.Options{
-			Config: w.config(n), Format: options, Timeout: bootTimeout, AcceptLostReplicas: n.acceptsLoss,
+			Config: w.config(n), Format: options, Timeout: bootTimeout,
+			AcceptLostReplicas: n.acceptsLoss, WriteTopicIDs: n.writesTopicIDs,
 			Log: slog.New(slog.DiscardHandler), Waits: func(*problem.Problem) {},
 			Dial: w.dialer(n), Listen: w.binder(n), Root: w.systemFiles(n),
 		},

@@ -83,6 +83,7 @@ type node struct {
 	// The options that the operator adds to format --auto.
 	givenClusterID string
 	acceptsLoss    bool
+	writesTopicIDs bool
 
 	wasRefused bool // by format --auto
 	wasWorking bool // when it last stopped, and no directory or replica was taken away since

@@ -3,12 +3,14 @@ package guards
 import (
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
+	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/raftlog"
 )
 
@@ -60,27 +62,29 @@ func (v *volume) copiesOf(p partition) []*replica {
 	})
 }
 
-var printedTopicID = regexp.MustCompile(`write these two lines to (.*):\nversion: 0\ntopic_id: (.*)`)
+var printedTopicIDCommand = regexp.MustCompile(`write the missing files: kstorage format --auto .*--write-topic-ids`)
 
-// writeTopicIDs writes the printed files. Another id would hand the records to another topic, or lose them.
-func (w *world) writeTopicIDs(r refusal) (changed bool) {
-	for _, printed := range printedTopicID.FindAllStringSubmatch(r.text, -1) {
-		for _, dir := range r.node.logDirs {
-			v := r.node.volumes[dir]
-			for name, replica := range v.replicas {
-				if !replica.withoutID || !strings.Contains(printed[1], w.path(r.node, dir)+"/"+name+"/") {
-					continue
-				}
-				if id := kafkaid.String(replica.topicID); printed[2] != id {
-					w.fail("%v is told to give %s the topic id %s, but it had %s", r.node, name, printed[2], id)
-				}
-				replica.withoutID = false
-				v.written = false
-				changed = true
+// writeTopicIDs makes the node's next boots run the printed command.
+func (*world) writeTopicIDs(n *node) (changed bool) {
+	changed = !n.writesTopicIDs
+	n.writesTopicIDs = true
+	return changed
+}
+
+// readTopicIDs finds the files that a run has written. Another id would hand the records to another topic, or lose them.
+func (w *world) readTopicIDs(n *node) {
+	for _, dir := range n.logDirs {
+		for name, r := range n.volumes[dir].replicas {
+			id, isWritten := logdir.TopicID(disk.OS, filepath.Join(w.path(n, dir), name)).Get()
+			if !r.withoutID || !isWritten {
+				continue
 			}
+			if id != r.topicID {
+				w.fail("%v gives %s the topic id %v, but it had %v", n, name, id, r.topicID)
+			}
+			r.withoutID = false
 		}
 	}
-	return changed
 }
 
 // removeAllButProperties is rm -rf *-* in each directory of a broker. It spares a controller, whose log has its own
@@ -153,5 +157,5 @@ func (w *world) salvage(r refusal) (changed bool) {
 	if printedLostDisk.MatchString(r.text) {
 		return w.mount(r.node) || w.giveUpDisk(r)
 	}
-	return w.writeTopicIDs(r)
+	return printedTopicIDCommand.MatchString(r.text) && w.writeTopicIDs(r.node)
 }

@@ -317,6 +317,7 @@ func (w *world) startNode(n *node) {
 	n.process = process{incarnation: w.newID(), applied: &own.log.start, brokerEpoch: noBrokerEpoch}
 	n.staticVoters = staticVoters(n.list)
 	n.acceptsLoss = false
+	n.writesTopicIDs = false
 }
 
 // stopNode ends a node's process. With clean set, a broker first hands over its partitions.

@@ -26,8 +26,6 @@ type directories struct {
 	metaprops.Ensemble
 	contents map[string]content // by path
 	nodeID   int32
-
-	ownTopicIDs map[string]uuid.UUID // by name: those that partitions lack, if the broker's own log has them
 }
 
 // content is what a log directory has. A directory that does not exist is known to have nothing.
@@ -41,8 +39,8 @@ type content struct {
 	unloaded   []string // otherwise; they count as no replica, and only show that a broker has run
 
 	// Only withPartitionFiles sets these.
-	withoutTopicID []string // the partitions that have records, but no partition.metadata
-	allClosed      bool     // it records a clean shutdown, and no partition needs a repair
+	withoutTopicID map[string]stake // the partitions that lack partition.metadata, and have something to lose
+	allClosed      bool             // it records a clean shutdown, and no partition needs a repair
 
 	held           evidence.Value[offsetCheckpoint] // highWatermarksName
 	recoveryPoints evidence.Value[offsetCheckpoint] // recoveryPointsName
@@ -194,28 +192,6 @@ func (d directories) partitions() map[string]bool {
 		}
 	}
 	return kept
-}
-
-// hasLostTopicID reports whether a partition of a directory has had its partition.metadata, and lacks it. Kafka renames
-// it to -stray, and creates an empty one. A power failure may take that file from a new partition, but only before a
-// checkpoint lists its records.
-func (d directories) hasLostTopicID(c content, partition string) bool {
-	_, lacksFile := slices.BinarySearch(c.withoutTopicID, partition)
-	return lacksFile && d.listsRecordsOf(partition)
-}
-
-// partitionsWithoutTopicID returns the path of each partition that hasLostTopicID, by its name.
-func (d directories) partitionsWithoutTopicID() map[string]string {
-	paths := map[string]string{}
-	for _, dir := range d.Dirs {
-		c := d.contents[dir.Path]
-		for _, name := range c.withoutTopicID {
-			if d.hasLostTopicID(c, name) {
-				paths[name] = disk.Join(dir.Path, name)
-			}
-		}
-	}
-	return paths
 }
 
 // hasTopicData reports whether any directory is known to have a partition, even one that Kafka does not load.

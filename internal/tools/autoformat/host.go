@@ -324,6 +324,9 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 		m.postpone(m.joining.silentLeader(read, err))
 		return false, nil
 	}
+	if err := m.joining.writeLeadersTopicIDs(view); err != nil {
+		return false, err
+	}
 	obstacle := m.joining.judgeJoin(view)
 	if obstacle == nil && m.joining.storesMinInSync(view) {
 		if err := m.joining.rehearseJoin(view, address); err != nil {

@@ -22,9 +22,20 @@ import (
 // request, but serves several at once.
 const readersPerDisk = 4
 
+// stake is what a partition would lose, because it lacks partition.metadata and Kafka would start it empty.
+type stake int
+
+const (
+	nothingAtStake stake = iota
+	// The segments are empty, but begin above offset 0. Kafka would use the offsets again, so consumers would skip new
+	// records. With tiered storage, it would also delete the remote segments.
+	offsetAtStake
+	recordsAtStake
+)
+
 // partitionFiles is what the files of a partition show.
 type partitionFiles struct {
-	lacksTopicID  bool   // it has records, but no partition.metadata
+	atStake       stake
 	unclosedIndex string // see unclosedIndex
 }
 
@@ -50,10 +61,10 @@ func (d directories) readPartitionsIn(dir metaprops.Dir) content {
 		read = readAfterCrash
 		names = slices.DeleteFunc(names, func(name string) bool { return !d.listsRecordsOf(name) })
 	}
-	c.withoutTopicID = nil
+	c.withoutTopicID = map[string]stake{}
 	for i, files := range readPartitions(dir.Path, names, read) {
-		if files.lacksTopicID {
-			c.withoutTopicID = append(c.withoutTopicID, names[i])
+		if files.atStake != nothingAtStake {
+			c.withoutTopicID[names[i]] = files.atStake
 		}
 		if files.unclosedIndex != "" {
 			c.allClosed = false
@@ -84,11 +95,11 @@ func readAfterCleanShutdown(dir, partition string) partitionFiles {
 	if err != nil {
 		return partitionFiles{}
 	}
-	hasTopicID := slices.ContainsFunc(entries, named(raftlog.PartitionMetadataName))
-	return partitionFiles{
-		lacksTopicID:  !hasTopicID && hasRecords(partition, entries),
-		unclosedIndex: unclosedIndex(dir, partition, entries),
+	files := partitionFiles{unclosedIndex: unclosedIndex(dir, partition, entries)}
+	if !slices.ContainsFunc(entries, named(raftlog.PartitionMetadataName)) {
+		files.atStake = stakeOf(partition, entries)
 	}
+	return files
 }
 
 // readAfterCrash lists no healthy partition. Kafka recovers its indexes by itself.
@@ -98,13 +109,23 @@ func readAfterCrash(_, partition string) partitionFiles {
 		return partitionFiles{}
 	}
 	entries, _ := disk.OS.ReadDir(partition)
-	return partitionFiles{lacksTopicID: hasRecords(partition, entries)}
+	return partitionFiles{atStake: stakeOf(partition, entries)}
 }
 
-// hasRecords reports whether a partition has a segment that is not empty. Kafka writes partition.metadata only before
-// the first record, so a follower that has skipped ahead to its leader's first offset may rightly lack that file.
-func hasRecords(partition string, entries []fs.DirEntry) bool {
-	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		return strings.HasSuffix(e.Name(), ".log") && sizeOf(disk.Join(partition, e.Name())) > 0
-	})
+// stakeOf judges a partition without partition.metadata. Kafka writes that file in the background after it has created
+// the partition, and at the latest before the first record, or when it closes the partition. So a power failure may
+// leave a new partition without the file, while a checkpoint still lists a deleted one of the same name.
+func stakeOf(partition string, entries []fs.DirEntry) stake {
+	atStake := nothingAtStake
+	for _, entry := range entries {
+		baseOffset, isSegment := strings.CutSuffix(entry.Name(), ".log")
+		switch {
+		case !isSegment:
+		case sizeOf(disk.Join(partition, entry.Name())) > 0:
+			return recordsAtStake
+		case strings.TrimLeft(baseOffset, "0") != "":
+			atStake = offsetAtStake
+		}
+	}
+	return atStake
 }

@@ -1,16 +1,12 @@
 package autoformat
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	"kstorage/internal/base/disk"
-	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/metadata"
-	"kstorage/internal/storage/raftlog"
 	"kstorage/metaprops"
 )
 
@@ -23,6 +19,8 @@ type salvage struct {
 
 	// The empty data directories, if the records are on a missing disk. The operator may have to give those records up.
 	mountPoints []string
+
+	lacksTopicIDs bool // in place of a fix, because the way out is the node's own command
 }
 
 const restartWaitingRun = "a run that waits does not notice these changes, so restart it"
@@ -38,13 +36,12 @@ func (d directories) findSalvage(view metadata.BrokerView, isEndangered func(rep
 			fix:   d.fixMisplaced(view),
 		}
 	}
-	// A replica of an offline partition may have the best log that is left, even if the controller would not elect it.
-	hasOtherLeader := func(r replica) bool { return isSafe(r) && r.Leader != metadata.NoLeader }
-	if atRisk := slices.DeleteFunc(d.replicasWithoutTopicID(view), hasOtherLeader); len(atRisk) > 0 {
+	if atRisk := d.topicIDsAtRisk(view, isEndangered); len(atRisk) > 0 {
 		return &salvage{
 			verb:  "has replicas without partition.metadata",
 			where: "Kafka would rename these to -stray, because they lack partition.metadata: " + abbreviate(atRisk),
-			fix:   d.fixTopicIDs(view),
+
+			lacksTopicIDs: true,
 		}
 	}
 	// --accept-lost-replicas covers all replicas, so it must not be offered here while it could truncate another broker.
@@ -64,6 +61,9 @@ func (d directories) findSalvage(view metadata.BrokerView, isEndangered func(rep
 
 // fixSalvage returns the ways out that need no leader.
 func (n *node) fixSalvage(s *salvage) string {
+	if s.lacksTopicIDs {
+		return n.fixTopicIDs()
+	}
 	if s.mountPoints == nil {
 		return s.fix
 	}
@@ -111,35 +111,4 @@ func (d directories) onlyReplicasOfUnmountedDisk(view metadata.BrokerView) []rep
 		return nil
 	}
 	return onlyReplicasAmong(lost)
-}
-
-// replicasWithoutTopicID returns the replicas that are lost only because they lack partition.metadata.
-func (d directories) replicasWithoutTopicID(view metadata.BrokerView) []replica {
-	paths := d.partitionsWithoutTopicID()
-	if len(paths) == 0 {
-		return nil
-	}
-	return slices.DeleteFunc(replicasNotIn(view, d.partitions()), func(r replica) bool { return paths[r.name()] == "" })
-}
-
-// fixTopicIDs returns the content of the missing files. It prints no command: pasted after the topic was created again,
-// that would make Kafka give up the new partition. If the files are too many, the next run prints the others.
-func (d directories) fixTopicIDs(view metadata.BrokerView) string {
-	paths := d.partitionsWithoutTopicID()
-	replicas := d.replicasWithoutTopicID(view)
-	var topics []string
-	files := map[string][]string{} // by topic
-	for _, r := range replicas[:min(len(replicas), maxDeclared)] {
-		topics = append(topics, r.topic)
-		files[r.topic] = append(files[r.topic], disk.Join(paths[r.name()], raftlog.PartitionMetadataName))
-	}
-	lines := []string{"if an interrupted copy is the cause, copy the partition again, because it may also lack records"}
-	for _, topic := range slices.Compact(topics) {
-		// The leader may know a newer topic of that name, which must not get these records. So its id serves only a
-		// broker that has no log of its own.
-		id := cmp.Or(d.ownTopicIDs[topic], view.TopicID(topic))
-		lines = append(lines, "otherwise, as the server's user, write these two lines to "+listToMove(files[topic])+":",
-			"version: 0", "topic_id: "+kafkaid.String(id))
-	}
-	return strings.Join(append(lines, "then run the command again; "+restartWaitingRun), "\n")
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/disk"
-	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/logdir"
@@ -169,74 +168,6 @@ func TestStartAfterTheAcceptedLossOfAFailedDisk(t *testing.T) {
 		accepting.AcceptLostReplicas = true
 		b.expect(accepting, `nothing\n.*only replica of b-0.*starts because of --accept-lost-replicas`)
 		b.expect(b.options(), `nothing\n.*only replica of b-0[^\n]*$`)
-	})
-}
-
-func TestPartitionWithoutItsTopicID(t *testing.T) {
-	const file = "d2/b-0/partition.metadata"
-	lines := func(dir string) string {
-		return `write these two lines to [^\n]*/` + dir + `/b-0/partition.metadata'?:\nversion: 0\ntopic_id: ` +
-			kafkaid.String(uuid.UUID{2}) + `\nthen run the command again; a run that waits`
-	}
-	const waits = `error.*the replicas of broker 1, [^\n]* lack partition.metadata: b-0\n` +
-		`if an interrupted copy [^\n]*\n[^\n]*`
-	for _, c := range []struct {
-		name     string
-		accident func(*usedBroker)
-		want     string
-	}{
-		{"the only replica", func(*usedBroker) {}, waits + lines("d2")},
-		{"the last replica in sync", func(b *usedBroker) { b.assign("b", b.ids[1], 1, 2) }, waits + lines("d2")},
-		{"a replica of an offline partition", func(b *usedBroker) {
-			b.follow("b", b.ids[1], metadata.NoLeader)
-		}, waits + lines("d2")},
-		{"an interrupted move", func(b *usedBroker) { b.move("b-0", "d2", "d1") }, waits + lines("d1")},
-		{"meta.properties is gone too", func(b *usedBroker) { b.remove("d2/meta.properties") }, waits + lines("d2")},
-		{"the metadata disk is gone too", func(b *usedBroker) { b.remove("m") }, waits + lines("d2")},
-		{"the leader has a newer topic of that name", func(b *usedBroker) {
-			must(b.t, b.image.Replay(&record.RemoveTopic{TopicID: uuid.UUID{2}}, b.image.Offset+1))
-			must(b.t, os.Rename(b.path(logName), b.path("old")))
-			b.assign("b", b.ids[1], 1)
-			b.remove(logName)
-			must(b.t, os.Rename(b.path("old"), b.path(logName)))
-		}, waits + lines("d2")},
-
-		{"another broker leads", func(b *usedBroker) {
-			b.assign("b", b.ids[1], 1, 2)
-			b.follow("b", b.ids[1], 2)
-		}, "nothing$"},
-		{"a follower has skipped ahead", func(b *usedBroker) {
-			b.remove("d2/b-0")
-			b.write("d2/b-0"+newest+".log", "")
-		}, "nothing$"},
-		{"listed at offset 0", func(b *usedBroker) { b.write("d2/"+highWatermarksName, "0\n1\nb 0 0\n") }, "nothing$"},
-		{"not listed yet", func(b *usedBroker) { b.write("d2/"+highWatermarksName, "") }, "nothing$"},
-		{"another disk has the original", func(b *usedBroker) { b.writePartition("d1/b-0", closedIndex) }, "nothing$"},
-		{"the broker no longer has that replica", func(b *usedBroker) { b.assign("b", b.ids[1], 2) }, "nothing$"},
-	} {
-		for _, stop := range []string{"clean shutdown", "crash"} {
-			runOnFakeTime(t, c.name+"/"+stop, func(t *testing.T) {
-				b := newBrokerWithOnlyReplicas(t, "broker")
-				if stop == "crash" {
-					b.crash()
-				}
-				b.remove(file)
-				c.accident(b)
-				b.startOwnLeader()
-				b.expect(b.online(), c.want)
-			})
-		}
-	}
-}
-
-func TestTopicIDsNeedNoLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := newClosedBroker(t, "broker,controller")
-		b.set(onlyItself)
-		b.remove("d1/a-0/partition.metadata", "d2/b-0/partition.metadata")
-		b.expect(b.options(), `error\nbroker 1 has replicas without partition.metadata.*/d1/a-0/[^\n]*\nversion: 0\n`+
-			`topic_id: `+kafkaid.String(uuid.UUID{1})+`\n[^\n]*/d2/b-0/[^\n]*\nversion: 0\n`+
-			`topic_id: `+kafkaid.String(uuid.UUID{2})+`\n[^\n]*$`)
 	})
 }
 

@@ -103,6 +103,16 @@ func (s store) remove(names ...string) error {
 	return nil
 }
 
+// failedIn is failed for the store of a partition in the log directory dir.
+func (s store) failedIn(dir, op, name string, err error) error {
+	failure := s.failed(op, name, err)
+	if p, ok := failure.(*problem.Problem); ok && errors.Is(err, fs.ErrPermission) {
+		p.Fix = logdir.FixPermission(disk.OS, dir) +
+			"\nif the partition is a link or read-only, let that user write to its directory and its files"
+	}
+	return failure
+}
+
 func (s store) failed(op, name string, err error) error {
 	if err == nil {
 		return nil

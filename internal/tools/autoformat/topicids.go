@@ -1,0 +1,190 @@
+package autoformat
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/logdir"
+	"kstorage/internal/storage/raftlog"
+)
+
+// This file finds the partitions that have lost partition.metadata, and writes that file for --write-topic-ids. Without
+// its topic id, Kafka renames a partition to -stray, and creates an empty one.
+
+// hasLostTopicID reports whether a partition of a directory has had its partition.metadata, and lacks it. A power
+// failure may take that file from a new partition, but only before a checkpoint lists its records.
+func (d directories) hasLostTopicID(c content, partition string) bool {
+	return c.withoutTopicID[partition] != nothingAtStake && d.listsRecordsOf(partition)
+}
+
+// stakesWithoutTopicID returns the partitions for which hasLostTopicID holds in any directory, by their names.
+func (d directories) stakesWithoutTopicID() map[string]stake {
+	stakes := map[string]stake{}
+	for _, c := range d.contents {
+		for name, atStake := range c.withoutTopicID {
+			if d.hasLostTopicID(c, name) {
+				stakes[name] = max(stakes[name], atStake)
+			}
+		}
+	}
+	return stakes
+}
+
+// replicasWithoutTopicID returns the replicas that are lost only because they lack partition.metadata.
+func (d directories) replicasWithoutTopicID(view metadata.BrokerView) []replica {
+	stakes := d.stakesWithoutTopicID()
+	if len(stakes) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(replicasNotIn(view, d.partitions()), func(r replica) bool {
+		return stakes[r.name()] == nothingAtStake
+	})
+}
+
+// topicIDsAtRisk returns those replicasWithoutTopicID that the broker cannot count on fetching from another leader. A
+// replica of an offline partition may have the best log that is left, even if the controller would not elect it.
+func (d directories) topicIDsAtRisk(view metadata.BrokerView, isEndangered func(replica) bool) []replica {
+	return slices.DeleteFunc(d.replicasWithoutTopicID(view), func(r replica) bool {
+		return !r.isOnlyOne() && !isEndangered(r) && r.Leader != metadata.NoLeader
+	})
+}
+
+// emptyFollowers returns those replicasWithoutTopicID that have no records, and that the controller does not trust. A
+// new follower may skip ahead to its leader's first offset before Kafka has written its partition.metadata.
+func (d directories) emptyFollowers(own metadata.BrokerView) []replica {
+	stakes := d.stakesWithoutTopicID()
+	return slices.DeleteFunc(d.replicasWithoutTopicID(own), func(r replica) bool {
+		isTrusted := r.ISR.Contains(d.nodeID) || r.ELR.Contains(d.nodeID) || r.LastKnownELR.Contains(d.nodeID)
+		return stakes[r.name()] == recordsAtStake || r.isOnlyOne() || isTrusted
+	})
+}
+
+// withTopicIDsOf returns the directories as if these replicas had their partition.metadata.
+func (d directories) withTopicIDsOf(replicas []replica) directories {
+	d.contents = maps.Clone(d.contents)
+	for path, c := range d.contents {
+		c.withoutTopicID = maps.Clone(c.withoutTopicID)
+		for _, r := range replicas {
+			delete(c.withoutTopicID, r.name())
+		}
+		d.contents[path] = c
+	}
+	return d
+}
+
+// fixTopicIDs prints no id and no path, so its command stays right however late it is pasted.
+func (n *node) fixTopicIDs() string {
+	return "if an interrupted copy is the cause, copy the partition again, because it may also lack records\n" +
+		"otherwise write the missing files: " + n.command().With("--write-topic-ids").String() + "\n" + restartWaitingRun
+}
+
+// writeOwnTopicIDs writes the ids that the broker's own log has. If a topic was deleted and created again since the
+// broker has stopped, its partition gets the old id, and Kafka rightly gives it up.
+func (n *formattedNode) writeOwnTopicIDs(log ownLog) error {
+	view, known := log.view.Get()
+	if !n.WriteTopicIDs || !known || log.skipped.Partitions {
+		return nil
+	}
+	return n.writeTopicIDs(view, n.dirs.replicasWithoutTopicID(view))
+}
+
+// writeLeadersTopicIDs serves a broker whose own log does not have the ids. The leader may know a newer topic of the
+// same name, which must not get the old records. Another broker leads a topic that was created while this broker was
+// down, so only the replicas that the run would wait for get an id.
+func (n *joiningNode) writeLeadersTopicIDs(cluster clusterView) error {
+	if !n.WriteTopicIDs || cluster.skipped.Replicas {
+		return nil
+	}
+	view := cluster.image.ViewOf(n.Config.NodeID)
+	isEndangered := func(r replica) bool { return n.isEndangered(cluster.image, r) }
+	return n.writeTopicIDs(view, n.dirs.topicIDsAtRisk(view, isEndangered))
+}
+
+// writeTopicIDs gives these replicas their ids. If two directories have a copy without the id, both get it, because the
+// names do not show which one is complete. Kafka then refuses to start, as it would have before the loss.
+func (n *node) writeTopicIDs(view metadata.BrokerView, replicas []replica) error {
+	for _, dir := range n.dirs.Dirs {
+		ids := map[string]uuid.UUID{}
+		for _, r := range replicas {
+			if n.dirs.hasLostTopicID(n.dirs.contents[dir.Path], r.name()) {
+				ids[r.name()] = view.TopicID(r.topic)
+			}
+		}
+		if err := n.writeTopicIDsIn(dir.Path, ids); err != nil {
+			return err
+		}
+	}
+	n.dirs = n.dirs.withTopicIDsOf(replicas)
+	return nil
+}
+
+// writeTopicIDsIn takes the ids by the names of the partitions. A dry run only finds out whether it could write them.
+func (n *node) writeTopicIDsIn(dir string, ids map[string]uuid.UUID) error {
+	if len(ids) == 0 { // a lock could stop a server that starts at this moment
+		return nil
+	}
+	// A running broker may replace a partition at any time, and another run would use the same temporary files.
+	release, failed := logdir.Lock(disk.OS, dir)
+	if failed != nil {
+		return &problem.Problem{
+			What:  "cannot write the topic ids in " + dir,
+			Where: failed.Error(),
+			Fix:   "stop the broker, and run the command again as its user",
+		}
+	}
+	defer release()
+	for _, name := range slices.Sorted(maps.Keys(ids)) {
+		partition := store{disk.Join(dir, name)}
+		file := partition.path(raftlog.PartitionMetadataName)
+		if _, err := disk.OS.Stat(file); !errors.Is(err, fs.ErrNotExist) { // it has come back during a wait
+			continue
+		}
+		err := disk.OS.Access(partition.dir)
+		if err == nil && !n.DryRun {
+			err = writeTopicID(file, ids[name])
+		}
+		if err != nil {
+			return partition.failedIn(dir, "write", raftlog.PartitionMetadataName, err)
+		}
+		n.gotTopicIDs = append(n.gotTopicIDs, name)
+	}
+	return nil
+}
+
+// writeTopicID writes a partition.metadata for the owner of its directory. Kafka gives up the whole disk if it cannot
+// read a file of a partition. So the mode is one that the umask does not change, in case the owner cannot be set. Kafka
+// only ever replaces the file.
+func writeTopicID(file string, id uuid.UUID) error {
+	const readOnly = 0o444
+	temp := file + tempSuffix
+	err := disk.TempFor(disk.OS, temp, readOnly, disk.OwnerOf, func(w io.Writer) error {
+		_, err := io.WriteString(w, "version: 0\ntopic_id: "+kafkaid.String(id))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return disk.Replace(disk.OS, temp, file)
+}
+
+// topicIDChange returns a sentence on the files that the run has written, or "".
+func (n *node) topicIDChange() string {
+	if len(n.gotTopicIDs) == 0 {
+		return ""
+	}
+	verb := "Wrote"
+	if n.DryRun {
+		verb = "Would write"
+	}
+	return fmt.Sprintf("%s the partition.metadata of %s.", verb, problem.Abbreviate(n.gotTopicIDs, shown))
+}
