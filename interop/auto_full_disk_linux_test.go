@@ -41,7 +41,7 @@ func moveFromFullDisk(t *testing.T, r *release, repair string) {
 	controller := newNode(t, dir, 1, "controller", []string{"d1"})
 	quorum := bootstrapServers(controller)
 	broker := newNode(t, dir, 4, "broker", []string{"d1", "d2"}, promptRetention...).write(t, quorum)
-	mounts := mountSmallDisk(t, broker.dirs[1])
+	mounts := mountSmallDisk(t, broker.dirs[1], "1m")
 	shell := func(line string) {
 		t.Helper()
 		command := mounts.enter("sh", "-ec", `cd "$1"; KSTORAGE=$2; `+line, "sh", broker.dir(), lab.kstorage)
@@ -79,10 +79,10 @@ func moveFromFullDisk(t *testing.T, r *release, repair string) {
 // mountNamespace is the id of a process that keeps mounts of its own.
 type mountNamespace int
 
-// mountSmallDisk mounts a file system of 1 MiB until the test ends.
-func mountSmallDisk(t *testing.T, dir string) mountNamespace {
-	const script = `mkdir "$1"; mount -t tmpfs -o size=1m tmpfs "$1"; echo ready; exec cat`
-	holder, err := startProcess(exec.Command("unshare", "--mount", "sh", "-ec", script, "sh", dir))
+// mountSmallDisk mounts a file system until the test ends. Its size is a number with k or m.
+func mountSmallDisk(t *testing.T, dir, size string) mountNamespace {
+	const script = `mkdir "$1"; mount -t tmpfs -o "size=$2" tmpfs "$1"; echo ready; exec cat`
+	holder, err := startProcess(exec.Command("unshare", "--mount", "sh", "-ec", script, "sh", dir, size))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,8 +3,13 @@
 package interop
 
 import (
+	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // brokersWithOrders starts the Kafka brokers 2 and 3, which share the topic orders.
@@ -89,26 +94,117 @@ func TestAutoUnmountedOnlyReplica(t *testing.T) {
 	checkRecords(t, n.node, "orders", 2)
 }
 
-// TestAutoLostPartitionMetadata deletes the topic ids of a broker's partitions, and writes the printed lines.
+// TestAutoDiskThatDropsOut takes a volume from a running broker, which reports the failure to the controller.
+func TestAutoDiskThatDropsOut(t *testing.T) {
+	t.Parallel()
+	n, _ := brokersWithOrders(t)
+	n.createWithRecords("single", "2,2")
+	dropD2 := func() {
+		n.shell("mv d2 volume && touch d2")
+		n.running.wait(t, "Stopping serving logs in dir")
+		n.cluster().shows(t, "Leader: none", true, topicTool, "--describe --topic single")
+		n.stop()
+	}
+
+	dropD2()
+	n.shell("rm d2 && mkdir d2")
+	held := n.startHeld(`the replicas of broker 2, .* a missing disk has the only replica of single-\d$`)
+	held.wait(t, "check that the disk is mounted")
+	killServers(held)
+	n.shell("rmdir d2 && mv volume d2")
+	n.start()
+	checkRecords(t, n.node, "single", 2)
+
+	// The disk is dead. It is first left in log.dirs, then taken out, and later replaced.
+	n.cluster().waitPartitions(t, "all replicas in sync", partition.inSync)
+	dropD2()
+	n.shell("rm d2 && mkdir -p d2/meta.properties")
+	n.auto(0, `\AWARNING: [^\n]*/d2[^\n]*\n\z`)
+	n.set("log.dirs", "d1")
+	n.start()
+	n.cluster().waitPartitions(t, "orders in sync", func(p partition) bool {
+		return p.inSync() || strings.HasPrefix(p.name, "single")
+	})
+	n.stop()
+	n.set("log.dirs", "d1", "d3")
+	n.auto(0, noMessage)
+}
+
+// printedTopicIDCommand returns the way out of a waiting run, for a shell.
+func printedTopicIDCommand(t *testing.T, held *server) string {
+	t.Helper()
+	held.wait(t, "if an interrupted copy is the cause")
+	_, command, _ := strings.Cut(held.wait(t, "otherwise"), "write the missing files: kstorage ")
+	return `"` + lab.kstorage + `" ` + command
+}
+
+// TestAutoIdlePartitionWithoutMetadata deletes the topic ids of partitions whose records have expired. A consumer that
+// has read those records must get the next ones.
+func TestAutoIdlePartitionWithoutMetadata(t *testing.T) {
+	t.Parallel()
+	controller := quorumOf(t, t.TempDir(), 1)[0]
+	startAuto(t, controller, "--release-version", lab.kafka.version)
+	n := newRelaidNode(t, lab.kafka, 2, "broker", controller)
+	n.properties = append(n.properties, promptRetention...)
+	n.write(t, n.quorum)
+	n.start()
+	n.cluster().create(t, "idle", "--replica-assignment 2,2 --config retention.ms=1")
+	produce(t, n.node, "idle")
+	eventually(t, "the expiry of both records", func() error {
+		if left := glob(t, n.dir(), "d?", "idle-?", "00000000000000000000.log"); len(left) > 0 {
+			return fmt.Errorf("%q exist", left)
+		}
+		return nil
+	})
+	n.cluster().tool(t, configTool, "--alter --topic idle --delete-config retention.ms")
+	n.stop()
+
+	n.shell("rm d?/idle-?/partition.metadata")
+	held := n.startHeld("the replicas of broker 2, .* lack partition.metadata: idle-0, idle-1$")
+	n.shell(printedTopicIDCommand(t, held))
+	killServers(held)
+	n.start()
+	produce(t, n.node, "idle")
+	if got := readOffsets(t, n.node, "idle", 2); !slices.Equal(got, []int64{1, 1}) {
+		t.Errorf("the new records have the offsets %v", got)
+	}
+}
+
+// readOffsets returns the offsets of the first records of a topic.
+func readOffsets(t *testing.T, broker *node, topic string, count int) (offsets []int64) {
+	t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker.brokerAddress()), kgo.ConsumeTopics(topic),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), serverLimit)
+	defer cancel()
+	for len(offsets) < count {
+		fetches := client.PollFetches(ctx)
+		fetches.EachRecord(func(r *kgo.Record) { offsets = append(offsets, r.Offset) })
+		if ctx.Err() != nil {
+			t.Fatalf("topic %s has only the offsets %v: %v", topic, offsets, fetches.Err())
+		}
+	}
+	return offsets
+}
+
+// TestAutoLostPartitionMetadata deletes the topic ids of a broker's partitions, and pastes the printed command.
 func TestAutoLostPartitionMetadata(t *testing.T) {
 	t.Parallel()
 	n, other := brokersWithOrders(t)
 	n.createWithRecords("single", "2,2")
 	loseAndRestore := func(topic string) {
 		t.Helper()
-		files := glob(t, n.dir(), "d?", topic+"-?", "partition.metadata")
-		removeFiles(t, files...)
+		removeFiles(t, glob(t, n.dir(), "d?", topic+"-?", "partition.metadata")...)
 		held := n.startHeld("the replicas of broker 2, .* lack partition.metadata: " + topic + "-0, " + topic + "-1$")
-		named := held.wait(t, "write these two lines to")
-		lines := strings.TrimSpace(held.wait(t, "version: ")) + "\n" + strings.TrimSpace(held.wait(t, "topic_id: ")) + "\n"
-		for _, file := range files {
-			if !strings.Contains(named, file) {
-				t.Fatalf("%s is not named: %s", file, named)
-			}
-			writeFile(t, file, lines)
-		}
+		command := printedTopicIDCommand(t, held)
+		n.shell(command + " && " + command)
 		killServers(held)
 		n.start()
+		n.shell(command)
 		checkRecords(t, n.node, topic, 2)
 	}
 

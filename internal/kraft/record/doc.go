@@ -30,6 +30,8 @@
 // kept. Like Kafka, the decoder reads a record whose version is newer than the table in the newest known layout. An
 // unknown apiKey is an error.
 //
+// Only IntactAfterCut reads the segment of a topic, and it decodes no record.
+//
 // The meaning of records, and the files and offsets of a log, belong to other packages.
 package record
 

@@ -16,7 +16,7 @@ import (
 // kafkaNames match what Kafka and kstorage write into a log directory beside the partitions, with the temporary files.
 var kafkaNames = []string{
 	metaprops.FileName + "*", checkpoint.BootstrapName + "*", checkpoint.MetadataDir, LockFile, CleanShutdownName,
-	"*-offset-checkpoint*", "remote-log-index-cache", MarkerName + "*", "auto-format.*",
+	"*-offset-checkpoint*", "remote-log-index-cache", MarkerName + "*", "auto-format.*", savedPattern,
 }
 
 const (

@@ -35,8 +35,8 @@ const (
 
 // partitionFiles is what the files of a partition show.
 type partitionFiles struct {
-	atStake       stake
-	unclosedIndex string // see unclosedIndex
+	atStake         stake
+	unclosedSegment string // see unclosedSegment
 }
 
 // withPartitionFiles returns the directories with what the files in their partitions show.
@@ -66,7 +66,7 @@ func (d directories) readPartitionsIn(dir metaprops.Dir) content {
 		if files.atStake != nothingAtStake {
 			c.withoutTopicID[names[i]] = files.atStake
 		}
-		if files.unclosedIndex != "" {
+		if files.unclosedSegment != "" {
 			c.allClosed = false
 		}
 	}
@@ -95,7 +95,7 @@ func readAfterCleanShutdown(dir, partition string) partitionFiles {
 	if err != nil {
 		return partitionFiles{}
 	}
-	files := partitionFiles{unclosedIndex: unclosedIndex(dir, partition, entries)}
+	files := partitionFiles{unclosedSegment: unclosedSegment(dir, partition, entries)}
 	if !slices.ContainsFunc(entries, named(raftlog.PartitionMetadataName)) {
 		files.atStake = stakeOf(partition, entries)
 	}

@@ -1,0 +1,174 @@
+package record
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"io"
+	"iter"
+	"math"
+)
+
+// This file reads a segment of a topic, whose batches can have producers, gaps and any size. When Kafka recovers such a
+// segment, it cuts the file at the first batch that is incomplete or has a wrong checksum.
+
+// ErrOldFormat reports a segment with messages of a format before Kafka 0.11. Nothing in their header would tell a
+// search where one begins.
+var ErrOldFormat = errors.New("the segment has an old message format")
+
+const (
+	magicAt = 16 // in all formats
+
+	windowBytes = 256 << 10
+)
+
+// Extent is the place of an intact batch in a segment.
+type Extent struct {
+	Position, End          int64 // in bytes
+	BaseOffset, LastOffset int64
+	CRC                    uint32
+}
+
+// IntactAfterCut returns the intact batches that Kafka's recovery would cut from a segment, in the order of the file.
+// baseOffset is the number in the segment's name. Their offsets are above those that Kafka keeps. They need not
+// increase, because the value of a corrupt record can itself have a batch.
+//
+// It reads through one small buffer. An error ends the batches: ErrOldFormat, or that of segment.
+func IntactAfterCut(segment io.ReaderAt, sizeBytes, baseOffset int64) iter.Seq2[Extent, error] {
+	return func(yield func(Extent, error) bool) {
+		s := &segmentScanner{segment: segment, sizeBytes: sizeBytes, baseOffset: baseOffset}
+		s.window = make([]byte, 0, min(windowBytes, sizeBytes))
+		cut, lastKept := s.findCut()
+		for batch, found := s.search(cut, lastKept); found; batch, found = s.search(batch.End, lastKept) {
+			if !yield(batch, nil) {
+				return
+			}
+		}
+		if s.err != nil {
+			yield(Extent{}, s.err)
+		}
+	}
+}
+
+// segmentScanner keeps its first error, after which it finds nothing more.
+type segmentScanner struct {
+	segment    io.ReaderAt
+	sizeBytes  int64
+	baseOffset int64
+
+	window   []byte // a part of the segment
+	windowAt int64
+	err      error
+}
+
+// findCut returns the position at which Kafka cuts the segment, and the last offset that it keeps.
+func (s *segmentScanner) findCut() (position, lastKept int64) {
+	lastKept = s.baseOffset - 1
+	for {
+		header := s.peek(position, HeaderBytes)
+		if header == nil {
+			return position, lastKept
+		}
+		if int8(header[magicAt]) < magic { // Kafka's recovery takes any higher value for the current format
+			if s.isOldMessage(position, header) {
+				s.err = ErrOldFormat
+			}
+			return position, lastKept
+		}
+		batch := extentOf(position, header)
+		if !s.isIntact(batch) {
+			return position, lastKept
+		}
+		if s.hasOffsetsOf(batch) { // the checksum does not cover the offset
+			lastKept = batch.LastOffset
+		}
+		position = batch.End
+	}
+}
+
+// search returns the first intact batch from a position on whose offsets follow lastKept. The length of a corrupt batch
+// may be wrong too, so it tries each magic byte.
+func (s *segmentScanner) search(position, lastKept int64) (batch Extent, found bool) {
+	for {
+		data := s.peek(position, HeaderBytes)
+		if data == nil {
+			return Extent{}, false
+		}
+		starts := len(data) - HeaderBytes + 1 // the positions from which data has a whole header
+		skipped := bytes.IndexByte(data[magicAt:magicAt+starts], magic)
+		if skipped < 0 {
+			position += int64(starts)
+			continue
+		}
+		position += int64(skipped)
+		header := data[skipped:]
+		batch = extentOf(position, header)
+		// The checksum comes last, because a false length can make it read the rest of the segment.
+		count := int64(PeekBatch(header).Count)
+		fitsOffsets := count >= 0 && count <= batch.LastOffset-batch.BaseOffset+1 // compaction removes records
+		if batch.BaseOffset > lastKept && s.hasOffsetsOf(batch) && fitsOffsets && s.isIntact(batch) {
+			return batch, true
+		}
+		position++
+	}
+}
+
+func extentOf(position int64, header []byte) Extent {
+	b := PeekBatch(header)
+	lastOffsetDelta := int64(binary.BigEndian.Uint32(header[23:]))
+	return Extent{
+		Position: position, End: position + int64(b.Size),
+		BaseOffset: b.BaseOffset, LastOffset: b.BaseOffset + lastOffsetDelta,
+		CRC: b.CRC,
+	}
+}
+
+// hasOffsetsOf reports whether the segment's indexes can have the offsets of a batch.
+func (s *segmentScanner) hasOffsetsOf(batch Extent) bool {
+	return batch.LastOffset >= s.baseOffset && batch.LastOffset-s.baseOffset <= math.MaxInt32
+}
+
+func (s *segmentScanner) isIntact(batch Extent) bool {
+	return batch.End >= batch.Position+HeaderBytes && s.hasChecksum(batch.Position+crcEnd, batch.End, castagnoli, batch.CRC)
+}
+
+// isOldMessage reports whether an intact message of the format 0 or 1 is at a position. Its checksum follows the
+// length, and covers the bytes from the magic byte on.
+func (s *segmentScanner) isOldMessage(position int64, header []byte) bool {
+	from, end := position+magicAt, extentOf(position, header).End
+	return end > from && s.hasChecksum(from, end, crc32.IEEETable, binary.BigEndian.Uint32(header[lengthEnd:]))
+}
+
+func (s *segmentScanner) hasChecksum(from, end int64, table *crc32.Table, wanted uint32) bool {
+	if end > s.sizeBytes {
+		return false
+	}
+	var sum uint32
+	for from < end {
+		data := s.peek(from, 1)
+		if data == nil {
+			return false
+		}
+		data = data[:min(int64(len(data)), end-from)]
+		sum = crc32.Update(sum, table, data)
+		from += int64(len(data))
+	}
+	return sum == wanted
+}
+
+// peek returns at least n bytes from a position on, or nil if it cannot. They are valid until the next call.
+func (s *segmentScanner) peek(position, n int64) []byte {
+	if s.err != nil || position+n > s.sizeBytes {
+		return nil
+	}
+	if position < s.windowAt || position+n > s.windowAt+int64(len(s.window)) {
+		s.windowAt = position
+		s.window = s.window[:min(int64(cap(s.window)), s.sizeBytes-position)]
+		if read, err := s.segment.ReadAt(s.window, position); read < len(s.window) {
+			s.err = err
+			return nil
+		}
+	}
+	return s.window[position-s.windowAt:]
+}
