@@ -130,7 +130,8 @@ func (s *segmentScanner) hasOffsetsOf(batch Extent) bool {
 }
 
 func (s *segmentScanner) isIntact(batch Extent) bool {
-	return batch.End >= batch.Position+HeaderBytes && s.hasChecksum(batch.Position+crcEnd, batch.End, castagnoli, batch.CRC)
+	hasHeader := batch.End >= batch.Position+HeaderBytes
+	return hasHeader && s.hasChecksum(batch.Position+crcEnd, batch.End, castagnoli, batch.CRC)
 }
 
 // isOldMessage reports whether an intact message of the format 0 or 1 is at a position. Its checksum follows the

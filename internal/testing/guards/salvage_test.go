@@ -71,7 +71,7 @@ func (*world) writeTopicIDs(n *node) (changed bool) {
 	return changed
 }
 
-// readTopicIDs finds the files that a run has written. Another id would hand the records to another topic, or lose them.
+// readTopicIDs finds the files that a run has written. A wrong id would lose the records.
 func (w *world) readTopicIDs(n *node) {
 	for _, dir := range n.logDirs {
 		for name, r := range n.volumes[dir].replicas {

@@ -18,9 +18,9 @@ import (
 	"kstorage/internal/storage/logdir"
 )
 
-// The repair of an unclosed partition makes Kafka cut its newest segment at the first corrupt batch. This file saves the
-// intact batches after that one. They go beside the partitions, where Kafka ignores files. Inside a partition, it would
-// give up the whole disk for a file that it cannot read.
+// The repair of an unclosed partition makes Kafka cut its newest segment at the first corrupt batch. This file saves
+// the intact batches after that one. They go beside the partitions, where Kafka ignores files. Inside a partition, it
+// would give up the whole disk for a file that it cannot read.
 
 const (
 	// checkTime is how long a run checks segments in all, because the broker's start waits for it.
