@@ -2,6 +2,7 @@ package format
 
 import (
 	"io/fs"
+	"slices"
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/storage/logdir"
@@ -17,14 +18,34 @@ const (
 )
 
 // bootstrapPerm returns the mode of bootstrap.checkpoint in dir, less the umask. Unlike Kafka: other users may not read
-// SCRAM credentials, unless any of them can be the server.
+// SCRAM credentials, unless the server may need that. It reads the file only in its metadata directory.
 func (p *Plan) bootstrapPerm(dir string) fs.FileMode {
-	info, err := p.disk.Stat(dir)
-	anyUserCanServe := err == nil && disk.IsOpenToAll(info)
-	if len(p.Users) == 0 || anyUserCanServe {
+	isOpen := p.opensCredentials && dir == p.options.MetadataLogDir
+	if len(p.Users) == 0 || isOpen {
 		return logdir.FilePerm
 	}
 	return logdir.FilePerm &^ ofOthers
+}
+
+// mustOpenCredentials reports whether any user can be the server, and only a private bootstrap.checkpoint would stop
+// it. A zero checkpoint stops such a server in any case, and so does an earlier run's directory for one.
+func (p *planner) mustOpenCredentials() bool {
+	dir := p.options.MetadataLogDir
+	writesBootstrap := p.forOlderServer && (p.formats(dir) || slices.Contains(p.Rewritten, dir))
+	if len(p.Users) == 0 || !writesBootstrap || p.zeroCheckpoint || p.keepsLogDirectory() {
+		return false
+	}
+	info, err := p.disk.Stat(dir)
+	return err == nil && disk.IsOpenToAll(info)
+}
+
+// keepsLogDirectory reports whether the directory of the metadata log exists, and Apply does not remove it.
+func (p *planner) keepsLogDirectory() bool {
+	isCleared := slices.ContainsFunc(p.dirs, func(d directory) bool {
+		return d.Path == p.options.MetadataLogDir && logdir.OnlyStarted(d.Dir)
+	})
+	_, err := p.disk.Stat(p.metadataLog())
+	return err == nil && !isCleared
 }
 
 // ownerFor returns who gets a new file with this mode, or nil if any user can read it.

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -39,15 +40,22 @@ func dirOfUser(t *testing.T, mode fs.FileMode) string {
 }
 
 // formatWithUser formats a standalone controller with a SCRAM user on the operating system's disk.
-func formatWithUser(t *testing.T, dir string, changes ...func(*Options)) {
+func formatWithUser(t *testing.T, dir string, changes ...func(*Options)) *Plan {
 	t.Helper()
 	o := standaloneOptions(dir)
 	o.ClusterID = ptr(storedID)
 	o.IgnoreFormatted = true
 	all(withUser, all(changes...))(&o)
-	if err := mustPlan(t, o, disk.OS).Apply(); err != nil {
+	p := mustPlan(t, o, disk.OS)
+	if err := p.Apply(); err != nil {
 		t.Fatal(err)
 	}
+	return p
+}
+
+func asStaticVoter(o *Options) {
+	o.Standalone = false
+	o.StaticVoters = true
 }
 
 func statOf(t *testing.T, dir, name string) (uid, gid uint32, mode fs.FileMode) {
@@ -103,6 +111,19 @@ func TestLinkGivesAwayNothingOfRoot(t *testing.T) {
 	}
 }
 
+// expectBootstrap checks the mode of bootstrap.checkpoint in the metadata directory, and that a plan warns of it if
+// and only if all users may read it.
+func expectBootstrap(t *testing.T, p *Plan, dir string, want fs.FileMode) {
+	t.Helper()
+	if _, _, mode := statOf(t, dir, checkpoint.BootstrapName); mode != want {
+		t.Errorf("%s has the mode %o, want %o", checkpoint.BootstrapName, mode, want)
+	}
+	warns := strings.Contains(strings.Join(p.Warnings, "\n"), "all users may write to "+dir)
+	if isOpen := want&ofOthers != 0; warns != isOpen {
+		t.Errorf("the warnings are %q", p.Warnings)
+	}
+}
+
 func TestCredentialsAreOpenOnlyIfAnyUserCanBeTheServer(t *testing.T) {
 	for dirMode, want := range map[fs.FileMode]fs.FileMode{
 		0o755:                 0o640,
@@ -117,13 +138,55 @@ func TestCredentialsAreOpenOnlyIfAnyUserCanBeTheServer(t *testing.T) {
 			if err := errors.Join(os.Chown(dir, -1, os.Getegid()), os.Chmod(dir, dirMode)); err != nil {
 				t.Fatal(err)
 			}
-			formatWithUser(t, dir, forServer("4.1"))
-			if _, _, mode := statOf(t, dir, checkpoint.BootstrapName); mode != want {
-				t.Errorf("%s has the mode %o, want %o", checkpoint.BootstrapName, mode, want)
+			expectBootstrap(t, formatWithUser(t, dir, forServer("4.1"), asStaticVoter), dir, want)
+		})
+	}
+}
+
+// Both disks have the mode 0777. Each case has the options of its runs.
+func TestCredentialsAreOpenOnlyWhereThatLetsTheServerStart(t *testing.T) {
+	older := all(forServer("4.1"), rewriting)
+	unknownServer := func(o *Options) { o.UnknownServer = true }
+	for reason, c := range map[string]struct {
+		runs []func(*Options)
+		want fs.FileMode
+	}{
+		"a static voter":                   {[]func(*Options){all(older, asStaticVoter)}, 0o644},
+		"a broker":                         {[]func(*Options){all(older, asBroker)}, 0o644},
+		"a zero checkpoint with the voter": {[]func(*Options){older}, 0o640},
+		"a zero checkpoint for any server": {[]func(*Options){all(unknownServer, asStaticVoter)}, 0o640},
+		"a rewrite of a zero checkpoint":   {[]func(*Options){asStaticVoter, all(older, asStaticVoter)}, 0o640},
+		"a rewrite of bootstrap.checkpoint": {
+			[]func(*Options){all(forServer("4.3"), asStaticVoter), all(older, asStaticVoter)}, 0o644,
+		},
+	} {
+		t.Run(reason, func(t *testing.T) {
+			metadata, data := dirWithMode(t, 0o777), dirWithMode(t, 0o777)
+			twoDisks := func(o *Options) { o.LogDirs = []string{metadata, data} }
+			var p *Plan
+			for _, options := range c.runs {
+				p = formatWithUser(t, metadata, twoDisks, options)
 			}
-			if _, _, mode := statOf(t, dir, zeroInDir); mode != 0o400 {
-				t.Errorf("the zero checkpoint has the mode %o", mode)
+			expectBootstrap(t, p, metadata, c.want)
+			info, err := os.Stat(filepath.Join(data, checkpoint.BootstrapName))
+			if err == nil && info.Mode() != 0o640 {
+				t.Errorf("on the data disk, %s has the mode %o", checkpoint.BootstrapName, info.Mode())
 			}
 		})
+	}
+}
+
+func TestLaterRunsOpenNoCredentials(t *testing.T) {
+	metadata, added := dirWithMode(t, 0o777), dirWithMode(t, 0o777)
+	options := all(forServer("4.1"), asStaticVoter)
+	formatWithUser(t, metadata, options)
+	for _, dirs := range [][]string{{metadata}, {metadata, added}} {
+		p := formatWithUser(t, metadata, options, func(o *Options) { o.LogDirs = dirs })
+		if text := strings.Join(p.Warnings, "\n"); strings.Contains(text, "all users") {
+			t.Errorf("with %d disks: %s", len(dirs), text)
+		}
+	}
+	if _, _, mode := statOf(t, added, checkpoint.BootstrapName); mode != 0o640 {
+		t.Errorf("on the new disk, %s has the mode %o", checkpoint.BootstrapName, mode)
 	}
 }

@@ -90,6 +90,45 @@ func TestKafkaAfterRootHasFormatted(t *testing.T) {
 	runServer(t, n, asUser(kafkaUser, server)).wait(t, `Kafka Server started`)
 }
 
+// Root formats two volumes that all users may write, and Kafka 4.1 runs as a user that the volumes do not show.
+func TestKafkaOnOpenVolumesOfRoot(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root, to act as other users")
+	}
+	t.Parallel()
+	const kafkaUser, otherUser = 1001, 1002
+	version := kafkajars.Patch("4.1")
+	kafka, _ := releaseOf(t, version)
+	n := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1", "d2"})
+	n.write(t, staticVoters(n))
+	server := kafka.serverCommand(t, n)
+	server.Dir = n.dir()
+	copyJavaFiles(t, server, filepath.Join(n.dir(), "java"))
+	runInShell(t, fmt.Sprintf("cd %q && chmod -R a+rX . && chmod a+rX .. ../.. && install -d -m 777 d1 d2", n.dir()))
+	isOpen := func(dir string) bool {
+		return asUser(otherUser, exec.Command("cat", filepath.Join(dir, "bootstrap.checkpoint"))).Run() == nil
+	}
+
+	out, err := exec.Command(lab.kstorage, slices.Concat([]string{"format", "--config", n.config,
+		"--cluster-id", clusterID, "--kafka-version", version}, scram)...).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "give the directory to the server's user, with mode 0700") {
+		t.Errorf("%v: %s", err, out)
+	}
+	if !isOpen(n.metadata) || isOpen(n.dirs[1]) {
+		t.Fatal("bootstrap.checkpoint must be open in the metadata directory, and only there")
+	}
+	first := runServer(t, n, asUser(kafkaUser, server))
+	first.wait(t, `Kafka Server started`)
+
+	// The operator follows the warning late.
+	runInShell(t, fmt.Sprintf("chown %d %[2]q && chmod 0700 %[2]q", kafkaUser, n.metadata))
+	if isOpen(n.metadata) {
+		t.Error("the keys are still open")
+	}
+	first.kill()
+	runServer(t, n, asUser(kafkaUser, server)).wait(t, `Kafka Server started`)
+}
+
 func asUser(id uint32, cmd *exec.Cmd) *exec.Cmd {
 	user := fmt.Sprint(id)
 	as := exec.Command("setpriv", slices.Concat(
