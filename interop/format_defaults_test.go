@@ -96,6 +96,16 @@ func TestMinInSyncOnlyOnBrokers(t *testing.T) {
 
 			byKstorage.run(t, strictest, "format", "--auto").
 				require(t, 0, `WARNING: min.insync.replicas=4 .* the cluster has 3 `)
+
+			// A broker that has run finds the cluster's value in its own log.
+			servers[0].kill()
+			restart := func(value string) result {
+				return byKstorage.run(t, servers[0].node, "format", "--auto", "--override", "min.insync.replicas="+value)
+			}
+			restart("4").require(t, 0, `WARNING: when this broker last ran, the cluster had min.insync.replicas=3 `)
+			if r := restart("3"); r.exit != 0 || strings.Contains(r.stderr, "WARNING") {
+				t.Errorf("with the cluster's value: %v", r)
+			}
 		})
 	}
 }
