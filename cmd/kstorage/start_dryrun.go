@@ -43,7 +43,7 @@ func (s *session) dryRun(ctx context.Context, o *startOptions, in config.Input) 
 	if invalid == nil { // otherwise conf has defaults in place of the invalid settings
 		s.WarnAll(quorumauth.Node{Config: conf, LocalHostName: s.LocalHostName}.Warnings())
 	}
-	if err := errors.Join(obstacles, err, s.checkNames(ctx, o, conf)); err != nil {
+	if err := errors.Join(obstacles, explainDeniedLog(conf, err), s.checkNames(ctx, o, conf)); err != nil {
 		return err
 	}
 	text := fmt.Sprintf("Found no obstacle to starting node %d with kstorage.\n", conf.NodeID)

@@ -67,11 +67,20 @@ func chownDirectory(owner, dir string) shell.Command {
 // ChownNewFiles completes the word "run". It says how root gives an owner the files that this run writes into dir. The
 // directory is new, or belongs to that owner.
 func ChownNewFiles(fsys disk.FS, owner, dir string) string {
+	if command, isSafe := ChownCommand(fsys, owner, dir); isSafe {
+		return command
+	}
+	return "chown only on Kafka's files in " + dir + ", which may have files of other services"
+}
+
+// ChownCommand returns the command by which root gives an owner the log directory dir with all its files. There is none
+// if dir may have files of other services.
+func ChownCommand(fsys disk.FS, owner, dir string) (command string, isSafe bool) {
 	o := readOccupants(fsys, dir)
 	if o.unreadable || len(o.foreign) > 0 {
-		return "chown only on Kafka's files in " + dir + ", which may have files of other services"
+		return "", false
 	}
-	return chownAll(owner, dir)
+	return chownAll(owner, dir), true
 }
 
 func chownAll(owner, dir string) string {

@@ -12,6 +12,7 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/raftlog"
 	"kstorage/metaprops"
 )
@@ -43,11 +44,7 @@ func (p permissions) isReadableLike(model permissions) bool {
 }
 
 // access has the permissions for a node's new files and directories.
-type access struct {
-	file, dir permissions
-	// forAnyUser says that nothing shows the node's user, so even the files with secrets must be readable for all.
-	forAnyUser bool
-}
+type access struct{ file, dir permissions }
 
 // readAccess takes the permissions from a metadata directory.
 func readAccess(metadataDir string) (access, error) {
@@ -78,8 +75,10 @@ func emptyAccess(dir fs.FileInfo, isOwn bool) access {
 	groupWrites := p.mode&0o020 != 0
 	allWrite := p.mode&0o002 != 0
 	isOpenVolume := isOwn && disk.IsOpenToAll(dir)
+	// Any other user than root, who runs the command or owns the volume, counts as the node's.
+	showsUser := os.Geteuid() != 0 || p.uid != 0
 	switch {
-	case isOpenVolume && p.canBeApplied():
+	case isOpenVolume && showsUser && p.canBeApplied():
 		p.mode = 0o777
 	case groupWrites && (!allWrite || p.mode&fs.ModeSetgid != 0):
 		p.mode = 0o770
@@ -88,8 +87,7 @@ func emptyAccess(dir fs.FileInfo, isOwn bool) access {
 	default:
 		p = permissions{uid: os.Geteuid(), gid: disk.Keep, mode: 0o700, isLeast: true}
 	}
-	// Any other user than root, who runs the command or owns the volume, counts as the node's.
-	a := access{file: p, dir: p, forAnyUser: isOpenVolume && os.Geteuid() == 0 && p.uid == 0}
+	a := access{file: p, dir: p}
 	a.file.mode &= 0o664
 	return a
 }
@@ -139,6 +137,25 @@ func (a access) warnings() []string {
 		"The node must run as user id %d, or in group %d", user, a.file.uid, user, a.file.gid)}
 }
 
+// ownerSteps returns the step that gives the new files to the node, if they are root's although any user can be the
+// node. It depends only on the directory, so a repeated run prints the step until the operator has taken it.
+func (a access) ownerSteps(o Options) []Step {
+	dir, err := os.Stat(o.Directory)
+	if err != nil || !disk.IsOpenToAll(dir) || os.Geteuid() != 0 || a.file.uid != 0 {
+		return nil
+	}
+	if newest := newestFile(o.Directory); newest != nil && newest.Name() != metaprops.FileName {
+		return nil // the node has written that file, so it runs as root
+	}
+	text := fmt.Sprintf("Only root can read the new snapshot. If node %d runs as another user, give that user ", o.self())
+	// USER has no colon, with which chown would refuse the id of a container's user.
+	command, isSafe := logdir.ChownCommand(disk.OS, "USER", o.Directory)
+	if !isSafe {
+		return []Step{{NodeID: o.self(), Text: text + o.Directory + " and Kafka's files in it, but no other files."}}
+	}
+	return []Step{{NodeID: o.self(), Text: text + "the files. Put its name or id in place of USER.", Command: command}}
+}
+
 // assume returns a file system that creates files with these permissions. It switches a process that runs as root to
 // their owner, and there is no way back.
 func (a access) assume() (disk.FS, error) {
@@ -162,7 +179,7 @@ func (f accessFS) Create(name string, perm fs.FileMode) (disk.File, error) {
 	}
 	wanted := f.access.file
 	hasSecrets := perm&ofOthers == 0
-	if hasSecrets && !f.access.forAnyUser { // even if the node's older files are open to all
+	if hasSecrets { // even if the node's older files are open to all
 		wanted.mode &^= ofOthers
 	}
 	if err := wanted.applyTo(file.(descriptor)); err != nil {

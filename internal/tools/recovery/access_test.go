@@ -10,13 +10,14 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
+	"kstorage/metaprops"
 )
 
 // The node may be another user, which can read the snapshot only through these permissions.
 func TestSnapshotIsOpenToTheNode(t *testing.T) {
 	inOpenVolume := fs.FileMode(0o660)
-	if os.Geteuid() == 0 { // root cannot know the node's user
-		inOpenVolume = 0o664
+	if os.Geteuid() == 0 { // root cannot know the node's user, or its group
+		inOpenVolume = 0o600
 	}
 	for reason, test := range map[string]struct {
 		model      string // a file of the node; "": the directory of an empty node
@@ -41,6 +42,45 @@ func TestSnapshotIsOpenToTheNode(t *testing.T) {
 				t.Errorf("%s: the snapshot has the mode %v, want %v", reason, info.Mode(), test.want)
 			}
 		})
+	}
+}
+
+func TestOwnerStep(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root gets this step")
+	}
+	const none, command, noCommand = "none", "a command", "no command"
+	for reason, test := range map[string]struct {
+		owner int
+		mode  fs.FileMode
+		file  string // of root
+		want  string
+	}{
+		"an empty volume":                   {0, 0o777, "", command},
+		"root has formatted or recovered":   {0, 0o777, metaprops.FileName, command},
+		"another service may use it":        {0, 0o777, "pg/base", noCommand},
+		"the node has run as root":          {0, 0o777, checkpoint.MetadataDir + "/quorum-state", none},
+		"the operator has taken the step":   {1002, 0o777, "", none},
+		"the group shows the node's user":   {0, 0o777 | fs.ModeSetgid, "", none},
+		"only root can write to the volume": {0, 0o755, "", none},
+	} {
+		dir := t.TempDir()
+		must(t, errors.Join(os.Chown(dir, test.owner, 0), os.Chmod(dir, test.mode)))
+		if name := filepath.Join(dir, test.file); test.file != "" {
+			must(t, errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, nil, 0o644)))
+		}
+		a, err := readAccess(dir)
+		must(t, err)
+		got := none
+		for _, step := range a.ownerSteps(Options{Directory: dir}) {
+			got = noCommand
+			if step.Command != "" {
+				got = command
+			}
+		}
+		if got != test.want {
+			t.Errorf("%s: got %s, want %s", reason, got, test.want)
+		}
 	}
 }
 

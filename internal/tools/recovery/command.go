@@ -186,12 +186,13 @@ func (c *Command) run(ctx context.Context, files target, o Options, paths []stri
 		Confirm:  o.command(c.From).WithOption("--cluster-id", plan.From.ClusterID).String(),
 		Warnings: warnings(plan, o),
 	}
-	if plan.Recovered {
-		return r, nil
-	}
 	a, err := readAccess(o.Directory)
 	if err != nil {
 		return nil, accessError("cannot read the node's directory", err)
+	}
+	plan.Steps = slices.Concat(a.ownerSteps(o), plan.Steps)
+	if plan.Recovered {
+		return r, nil
 	}
 	r.Warnings = append(r.Warnings, a.warnings()...)
 	if c.ClusterID == "" || c.DryRun {

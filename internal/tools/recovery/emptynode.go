@@ -109,10 +109,6 @@ func (n *emptyNode) ownerWarnings() (texts []string) {
 	if err != nil || a.file.uid != 0 || os.Geteuid() != 0 { // the run reports the error
 		return nil
 	}
-	if a.forAnyUser {
-		texts = append(texts, fmt.Sprintf("any user can write to %s and can be the node, so any user can read the "+
-			"secrets in the new snapshot. To keep them private, recover as the node's user", n.dirs.MetadataDir))
-	}
 	for _, f := range n.files {
 		if _, err := os.Stat(f.Dir); errors.Is(err, fs.ErrNotExist) {
 			texts = append(texts, fmt.Sprintf("the recovery creates %s for root. If the node runs as another user, "+
