@@ -34,6 +34,8 @@ var passwordAssignment = sync.OnceValue(func() *regexp.Regexp {
 // JoinedPassword returns the name of the first password that a value sets, or "". start is the value up to the
 // password itself.
 func JoinedPassword(value string) (name, start string) {
+	// A blank at the end separates no password from the name, which may be that of a file.
+	value = strings.TrimRightFunc(value, func(r rune) bool { return r <= ' ' })
 	if !strings.ContainsAny(value, "=: \t") || !NamesPassword(value) { // most runs need not compile the expression
 		return "", ""
 	}
@@ -51,10 +53,10 @@ func (l *loader) hideJoinedPasswords() {
 	for i := range l.properties {
 		p := &l.properties[i]
 		name, start := JoinedPassword(p.resolved)
-		// The options of a login module can have the names of Kafka's settings.
-		isJAAS := strings.HasSuffix(p.Key, "sasl.jaas.config") && strings.HasSuffix(javatext.Trim(p.resolved), ";")
-		isOptionOfModule := isJAAS && !strings.EqualFold(name, "sasl.jaas.config")
-		if name == "" || isOptionOfModule {
+		if name != "" && strings.HasSuffix(p.Key, jaasKey) {
+			name = joinedToJAAS(p.resolved)
+		}
+		if name == "" {
 			continue
 		}
 		p.joined = name
@@ -66,6 +68,28 @@ func (l *loader) hideJoinedPasswords() {
 			p.Value = start + hidden
 		}
 	}
+}
+
+const jaasKey = "sasl.jaas.config"
+
+// loginModule matches the class and the options of a JAAS line, up to its semicolon if it has one.
+var loginModule = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^\s*[\w.$]+\s+\w(?:"(?:[^"\\]|\\.)*"?|'(?:[^'\\]|\\.)*'?|[^;"'])*`)
+})
+
+// joinedToJAAS returns the name of the password whose line has become part of a JAAS line, or "". The options of a
+// login module can have the names of Kafka's settings, as Strimzi's oauth.ssl.truststore.password has. So apart from
+// another JAAS line, only what follows the last option counts.
+func joinedToJAAS(value string) string {
+	first, _ := JoinedPassword(value)
+	later, _ := JoinedPassword(value[len(loginModule().FindString(value)):])
+	switch {
+	case strings.EqualFold(first, jaasKey):
+		return first
+	case strings.HasSuffix(javatext.Trim(value), ";") && !strings.EqualFold(later, jaasKey):
+		return "" // the options go on after a stray semicolon
+	}
+	return later
 }
 
 var dirKeys = []string{"log.dirs", "log.dir", "metadata.log.dir"}

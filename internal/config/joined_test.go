@@ -69,6 +69,8 @@ func TestValuesThatOnlyResembleAJoinedPassword(t *testing.T) {
 		"ssl.keystore.location=/etc/kafka/ssl.keystore.key",
 		"ssl.keystore.location=${dir:/etc/sasl.jaas.config:path}",
 		"ssl.key.password=password=a",
+		"ssl.keystore.location=kafka_ssl_keystore_key ",
+		`ssl.keystore.location=/etc/kafka/ssl.keystore.key\t \n`,
 	} {
 		in := Input{File: "f", Content: []byte(joinedBase + line)}
 		if text, _ := messagesFor(in); text != "" {
@@ -76,17 +78,49 @@ func TestValuesThatOnlyResembleAJoinedPassword(t *testing.T) {
 			continue
 		}
 		c, _ := Parse(in, nil)
-		key, want, _ := strings.Cut(line, "=")
+		key, want, _ := strings.Cut(strings.TrimSuffix(strings.TrimSpace(line), `\t \n`), "=")
 		if got, _, _ := c.Plugin(key); got != want && !strings.HasPrefix(key, "plugin.") { // only Java reads those
 			t.Errorf("%s has the value %s", line, got)
 		}
 	}
 }
 
-func TestJAASLineJoinedToAnother(t *testing.T) {
-	const line = `listener.name.controller.plain.sasl.jaas.config=a.Module required password="s3same";`
-	text, _ := messagesFor(Input{File: "f", Content: []byte(joinedBase + line + line)})
-	if strings.Contains(text, "s3same") || !strings.Contains(text, "a line break is missing") {
-		t.Error(text)
+// The parser of JAAS lines names the fault of such a line, so nothing may blame a line break.
+func TestOptionOfModuleIsNoJoinedPassword(t *testing.T) {
+	const option = `oauth.ssl.truststore.password="b"`
+	for name, value := range map[string]string{
+		"no semicolon":           `a.Module required ` + option,
+		"another flag":           `a.Module\tOptional\t` + option,
+		"no flag":                `a.Module ` + option,
+		"a semicolon in a value": `a.Module required a="b;\\"" c='d;' ` + option,
+		"an open quotation":      `a.Module required a="b; ssl.truststore.password=c`,
+		"a comment at the end":   `a.Module required ` + option + `; // for Keycloak`,
+		"two semicolons":         `a.Module required a="b"; ` + option + `;`,
+	} {
+		if text, _ := messagesFor(Input{File: "f", Content: []byte(joinedBase + "sasl.jaas.config=" + value)}); text != "" {
+			t.Errorf("%s:\n%s", name, text)
+		}
+	}
+}
+
+func TestLineJoinedToJAASLine(t *testing.T) {
+	const (
+		key    = "listener.name.controller.plain.sasl.jaas.config="
+		plain  = key + `a.Module required password="s3same"`
+		option = key + `a.Module required oauth.ssl.truststore.password="s3same"`
+	)
+	for line, joined := range map[string]string{
+		plain + ";" + plain + ";":           "sasl.jaas.config",
+		plain + plain + ";":                 "sasl.jaas.config",
+		option + ";" + plain + ";":          "sasl.jaas.config",
+		plain + ";ssl.key.password=s3same":  "ssl.key.password",
+		option + ";ssl.key.password=s3same": "ssl.key.password",
+		key + "ssl.key.password = s3same":   "ssl.key.password",
+	} {
+		text, _ := messagesFor(Input{File: "f", Content: []byte(joinedBase + line)})
+		isNamed := strings.Contains(text, "the setting "+joined) && strings.Contains(text, "a line break is missing")
+		if strings.Contains(text, "s3same") || !isNamed {
+			t.Errorf("%s:\n%s", line, text)
+		}
 	}
 }
