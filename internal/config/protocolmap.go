@@ -68,11 +68,10 @@ func (c *Config) fixProtocolMap() string {
 		secured = append(secured, name+":"+protocol)
 		open = append(open, name+":"+plaintext)
 	}
-	// Without a map, PLAINTEXT is the only name that another listener of this node can have.
-	hasOtherListener := c.IsBroker || c.Has(brokerNameKey)
-	if hasOtherListener && !slices.Contains(c.ControllerListenerNames, plaintext) {
-		secured = append(secured, plaintext+":"+plaintext)
-		open = append(open, plaintext+":"+plaintext)
+	for _, name := range c.otherListeners() {
+		entry := name + ":" + c.Protocols[name]
+		secured = append(secured, entry)
+		open = append(open, entry)
 	}
 	set := "set " + c.spelled(protocolsKey) + "="
 	return problem.Lines(
@@ -81,6 +80,21 @@ func (c *Config) fixProtocolMap() string {
 		"only if any client may change the cluster, "+set+strings.Join(open, ","),
 		"then run the command again; all nodes need the same protocol for the controllers (docs/security.md)",
 	)
+}
+
+// otherListeners returns the names that a map needs besides those of the controller listeners. Even a dedicated
+// controller can have some, in lines that are left from a broker's file.
+func (c *Config) otherListeners() []string {
+	var names []string
+	for _, l := range slices.Concat(c.Listeners, c.AdvertisedListeners) {
+		names = append(names, l.Name)
+	}
+	if !c.Null(brokerNameKey) {
+		names = append(names, c.BrokerListener)
+	}
+	slices.Sort(names)
+	isOfController := func(name string) bool { return slices.Contains(c.ControllerListenerNames, name) }
+	return slices.DeleteFunc(slices.Compact(names), isOfController)
 }
 
 // fixAuthentication returns what the secured listeners need besides the map to refuse an unknown client, or "".

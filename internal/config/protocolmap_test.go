@@ -29,6 +29,11 @@ func TestCheckProtocolMap(t *testing.T) {
 			"ssl.keystore.key=${vault:kafka:key}\n", "CONTROLLER:SSL"},
 		{"combined node", combined + store, "CONTROLLER:SSL,PLAINTEXT:PLAINTEXT"},
 		{"line of a broker", "inter.broker.listener.name=PLAINTEXT\n" + store, "CONTROLLER:SSL,PLAINTEXT:PLAINTEXT"},
+		{"line of a broker with TLS", "inter.broker.listener.name=SSL\n" + store, "CONTROLLER:SSL,SSL:SSL"},
+		{"line of a broker with SASL", "inter.broker.listener.name=sasl_ssl\nsasl.mechanism.inter.broker.protocol=GSSAPI\n" +
+			store, "CONTROLLER:SSL,SASL_SSL:SASL_SSL"},
+		{"advertised listeners of a broker", "advertised.listeners=PLAINTEXT://host:9092,SSL://host:9094\n" + store,
+			"CONTROLLER:SSL,PLAINTEXT:PLAINTEXT,SSL:SSL"},
 		{"second controller listener", "controller.listener.names=CONTROLLER,ADMIN\n" +
 			"listeners=CONTROLLER://host:9093,ADMIN://host:9094\nlistener.name.admin." + store,
 			"CONTROLLER:PLAINTEXT,ADMIN:SSL"},
