@@ -154,9 +154,10 @@ func (v *View) adviceToSeeBrokers(l features.Level, m minimums) string {
 	case onlyMissesStopped:
 		return advice(condition+"run", enable)
 	case v.ThroughController && (!v.ConfigsDenied || !m.isComplete):
-		// The brokers may have another login than the controllers, so the file has a name of its own.
+		// The brokers may have another login than the controllers, so the file has a name of its own. The address is
+		// that of a broker's first listener, which may be the one between brokers.
 		broker := shell.Target{"--bootstrap-server", v.anyBrokerAddress(up), "--command-config", "BROKER-LOGIN.properties"}
-		return advice(condition+"ask a broker, with the settings of its clients",
+		return advice(condition+"ask a broker at any of its listeners, with the client settings for that listener",
 			broker.Kfeatures("upgrade", "--feature", l.String()))
 	case v.ConfigsDenied:
 		const instruction = "run this as a user with the DESCRIBE_CONFIGS and ALTER_CONFIGS permissions on the cluster"

@@ -97,7 +97,8 @@ func TestWayOutForTheMinimum(t *testing.T) {
 			hideBroker(v)
 			v.ThroughController = true
 			v.Node(5).BrokerAddress = evidence.Of("b5:1")
-		}, "\n  kfeatures --bootstrap-server b5:1 --command-config BROKER-LOGIN.properties" + feature + orSetN},
+		}, "\nask a broker at any of its listeners, with the client settings for that listener:" +
+			"\n  kfeatures --bootstrap-server b5:1 --command-config BROKER-LOGIN.properties" + feature + orSetN},
 		"no permission to read": {nil, func(v *View) {
 			hideBroker(v)
 			v.ConfigsDenied = true
