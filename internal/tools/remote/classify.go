@@ -16,7 +16,6 @@ import (
 
 	"kstorage/internal/base/nss"
 	"kstorage/internal/kraft/wire"
-	"kstorage/internal/security"
 	"kstorage/internal/security/certpath"
 )
 
@@ -45,10 +44,6 @@ func forBoth(fix string) Fix { return Fix{Client: fix, Node: fix} }
 
 // codeFixes has the way out for the error codes whose meaning does not depend on the request.
 var codeFixes = map[*kerr.Error]Fix{
-	kerr.ClusterAuthorizationFailed: {
-		Client: "give the user of this client an ACL for the cluster: DESCRIBE to read, ALTER to make changes\n" +
-			security.AnonymousCaveat,
-	},
 	kerr.UnsupportedSaslMechanism: {
 		Client: "set sasl.mechanism to one that the listener supports",
 		Node:   fixNodeSecurity,
@@ -69,7 +64,7 @@ func Classify(err error) *Failure {
 		return f
 	}
 	if r, isRefusal := errors.AsType[*Refusal](err); isRefusal {
-		return &Failure{Cause: Refused, Reason: r.Error(), Final: !r.isTemporary(), Fix: codeFixes[r.Code], Err: err}
+		return &Failure{Cause: Refused, Reason: r.Error(), Final: !r.isTemporary(), Fix: r.fix(), Err: err}
 	}
 	if errors.Is(err, wire.ErrUnsupported) {
 		return classifyUnsupported(err)
