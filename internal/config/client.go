@@ -11,7 +11,7 @@ type ClientFile struct{ config *Config }
 
 // ResolveClient applies the config providers of a client's file. Errors are *problem.Problem, joined.
 func ResolveClient(path string, lines []javaprops.Property, env func(string) (string, bool)) (ClientFile, error) {
-	l := &loader{Config: &Config{File: path, index: map[string]int{}, variable: env}, failed: map[string]bool{}}
+	l := newLoader(Input{File: path}, env)
 	for _, line := range lines {
 		l.add(property{Property: line, resolved: line.Value})
 	}

@@ -24,5 +24,5 @@
 //   - The allow list of environment variables is an RE2 regular expression, and what only Java supports is refused.
 //
 // Kafka stops at the first problem. This package reports all of them, each with its line, its value and a way out. It
-// neither keeps nor shows the values of passwords and of unknown keys.
+// never shows the values of passwords and of unknown keys.
 package config

@@ -31,17 +31,13 @@ func (c *Config) WithDynamicStores(dynamic map[string]string) (_ *Config, unreso
 	}
 	l.resolve()
 
-	result := *c
-	result.properties, result.index = slices.Clone(c.properties), maps.Clone(c.index)
-	merged := loader{Config: &result}
+	var ofStores []property
 	for _, p := range l.properties {
 		if isStoreOfListener(p.Key) {
-			value := javatext.Trim(p.resolved)
-			p.Value, p.resolved, p.secret = "", "", func() string { return value }
-			merged.add(p)
+			ofStores = append(ofStores, p.withSecret(javatext.Trim(p.resolved)))
 		}
 	}
-	return &result, l.providerErrors()
+	return c.with(ofStores), l.providerErrors()
 }
 
 // providerErrors returns why references remain in the dynamic settings of stores.

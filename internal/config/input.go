@@ -82,7 +82,7 @@ func (l *loader) addInput(in Input, lines []javaprops.Property) error {
 	for _, line := range lines {
 		l.add(property{Property: line, resolved: line.Value})
 	}
-	variables, err := variableProperties(in.Variables, secretsDir)
+	variables, err := variableProperties(in.Variables, secretsDir, l.read)
 	if err != nil {
 		return err
 	}

@@ -97,7 +97,7 @@ func (l *loader) newProvider(class property, params string) provider {
 			case !allowed:
 				return "", "", false, nil
 			case class.Value == fileProviderClass:
-				return files.property(path, key)
+				return files.property(l.read, path, key)
 			}
 			return contentOf(path, key)
 		}
@@ -207,9 +207,9 @@ func (l *loader) unresolved(p property) string {
 type propertyFiles map[string]map[string]string
 
 // property returns a property of a UTF-8 file.
-func (files propertyFiles) property(file, key string) (text, from string, ok bool, err error) {
+func (files propertyFiles) property(read textfile.RawReader, file, key string) (text, from string, ok bool, err error) {
 	if files[file] == nil {
-		files[file], err = readProperties(file)
+		files[file], err = readProperties(read, file)
 		if err != nil {
 			return "", "", false, err
 		}
@@ -218,8 +218,8 @@ func (files propertyFiles) property(file, key string) (text, from string, ok boo
 	return text, fromFile + file, ok, nil
 }
 
-func readProperties(file string) (map[string]string, error) {
-	raw, err := textfile.ReadRaw(file)
+func readProperties(read textfile.RawReader, file string) (map[string]string, error) {
+	raw, err := read(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", file, disk.Reason(err))
 	}

@@ -32,7 +32,7 @@ type variables map[string]string
 
 // variableProperties returns the settings that the image apache/kafka derives from an environment. secrets is the
 // directory of the files that the variables name.
-func variableProperties(environ []string, secrets string) ([]property, error) {
+func variableProperties(environ []string, secrets string, read textfile.RawReader) ([]property, error) {
 	v := variables{}
 	for _, entry := range environ {
 		name, value, _ := strings.Cut(entry, "=")
@@ -41,7 +41,7 @@ func variableProperties(environ []string, secrets string) ([]property, error) {
 		}
 	}
 	v.deriveListeners()
-	if err := v.deriveStores(secrets); err != nil {
+	if err := v.deriveStores(secrets, read); err != nil {
 		return nil, err
 	}
 	var out []property
@@ -114,7 +114,7 @@ func (v variables) deriveListeners() {
 
 // deriveStores replaces the variables that name a file in dir by the locations and passwords of the stores. The image
 // does that if a listener whose name ends in SSL is advertised, and for the trust store only if clients authenticate.
-func (v variables) deriveStores(dir string) error {
+func (v variables) deriveStores(dir string, read textfile.RawReader) error {
 	if !strings.Contains(v["KAFKA_ADVERTISED_LISTENERS"], "SSL://") {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (v variables) deriveStores(dir string) error {
 			v[stem+"_LOCATION"] = filepath.Join(dir, name)
 		}
 		if name := v.take(stem + "_CREDENTIALS"); name != "" {
-			password, err := textfile.Read(filepath.Join(dir, name))
+			password, err := read.Text(filepath.Join(dir, name))
 			if err != nil { // The name may be the password by mistake.
 				return &problem.Problem{What: "cannot read the password file: " + disk.Reason(err),
 					Where: stem + "_CREDENTIALS", Fix: textfile.Fix(err, "set it to the name of a file in "+dir)}

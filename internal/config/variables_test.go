@@ -6,11 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"kstorage/internal/base/textfile"
 )
 
 func settingsOfVariables(t *testing.T, secrets string, environ ...string) map[string]string {
 	t.Helper()
-	properties, err := variableProperties(environ, secrets)
+	properties, err := variableProperties(environ, secrets, textfile.ReadRaw)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +54,7 @@ func TestVariablesDeriveListenersAndStores(t *testing.T) {
 	if len(got) != 1 {
 		t.Errorf("got %q, want only process.roles", got)
 	}
-	_, err := variableProperties([]string{advertised, "KAFKA_SSL_KEY_CREDENTIALS=geheim7"}, secrets)
+	_, err := variableProperties([]string{advertised, "KAFKA_SSL_KEY_CREDENTIALS=geheim7"}, secrets, textfile.ReadRaw)
 	if err == nil || strings.Contains(err.Error(), "geheim7") {
 		t.Errorf("got %v, want an error without the value", err)
 	}

@@ -31,7 +31,7 @@ func (n *node) followDynamic(ctx context.Context, applied func()) error {
 	if err := checkDynamicTrust(n.Config, acceptedSettings(settings)); err != nil {
 		return err
 	}
-	stores, limits := dynamicStores{node: n}, newDynamicLimits(n, settings)
+	stores, limits := newDynamicStores(n), newDynamicLimits(n, settings)
 	stores.apply(settings)
 	limits.apply(ctx, settings)
 	applied()

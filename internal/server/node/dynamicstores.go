@@ -11,20 +11,30 @@ import (
 	"kstorage/internal/security"
 )
 
-// providerPause is how often the config providers of dynamic stores are asked again. With Kafka, the operator repeats
-// the request after a provider's value has changed. That leaves the settings in the metadata as they are.
-const providerPause = 5 * time.Second
+// rereadPause is how often the config providers of dynamic stores are asked again. With Kafka, the operator repeats
+// the request after a provider's value has changed. That leaves the settings in the metadata as they are. A file that
+// stores follow is read as often: see fileStores.
+const rereadPause = 5 * time.Second
 
 // dynamicStores applies the dynamic settings of key stores and trust stores. Only followDynamic uses it.
 type dynamicStores struct {
 	node       *node
-	again      <-chan time.Time // fires when apply must be repeated; nil: no store uses a config provider
+	ofFile     *fileStores
+	dynamic    map[string]string // as last applied
+	again      <-chan time.Time  // fires when apply must be repeated; nil: only the metadata can change the settings
 	unresolved standingWarnings
+}
+
+func newDynamicStores(n *node) *dynamicStores {
+	return &dynamicStores{node: n, ofFile: newFileStores(n.Config, n.Log)}
 }
 
 func (d *dynamicStores) apply(settings config.Node) {
 	n, dynamic := d.node, acceptedSettings(settings)
-	c, unresolved := n.Config.WithDynamicStores(dynamic)
+	d.ofFile.update(d.dynamic, dynamic)
+	d.dynamic = dynamic
+	c, unresolved := d.ofFile.config().WithDynamicStores(dynamic)
+	d.ofFile.remember(c)
 	n.withDynamicStores.Store(c)
 	for _, line := range d.unresolved.replace(warningLines(c, unresolved)) {
 		n.Log.Warn("A config provider of the dynamic settings has failed", "error", line)
@@ -37,8 +47,8 @@ func (d *dynamicStores) apply(settings config.Node) {
 	s.ToBrokers.Stores().Reconfigure(c.Security(c.BrokerListener), false)
 
 	d.again = nil
-	if config.StoresUseProviders(dynamic) {
-		d.again = time.After(providerPause)
+	if config.StoresUseProviders(dynamic) || d.ofFile.followsFile() {
+		d.again = time.After(rereadPause)
 	}
 }
 
