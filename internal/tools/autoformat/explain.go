@@ -25,22 +25,12 @@ var (
 
 const fixPassID = "pass --cluster-id to format, with the cluster.id in meta.properties of another node"
 
-// permissions has the operation on the cluster that each request needs.
-var permissions = map[kmsg.Key]string{
-	kmsg.Fetch:           "CLUSTER_ACTION",
-	kmsg.FetchSnapshot:   "CLUSTER_ACTION",
-	kmsg.DescribeQuorum:  "DESCRIBE",
-	kmsg.DescribeCluster: "ALTER",
-
-	kmsg.IncrementalAlterConfigs: "ALTER_CONFIGS",
-}
-
 // isDenied reports whether the node's user lacks a permission.
 func isDenied(err error) bool { return errors.Is(err, kerr.ClusterAuthorizationFailed) }
 
 // fixPermission returns the way out if the user of the node with this configuration may not send a request.
 func fixPermission(conf *config.Config, api kmsg.Key) string {
-	acl := "give this node's user the " + permissions[api] + " permission on the cluster"
+	acl := "give this node's user the " + remote.Permission(api) + " permission on the cluster"
 	fix := acl + ", or add it to super.users of the controllers"
 	if conf.IsController {
 		fix = security.FixRefusedController

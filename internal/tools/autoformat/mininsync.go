@@ -135,7 +135,7 @@ func (n *joiningNode) cannotStoreMinInSync(view clusterView, err error) *problem
 	p := n.awaitMinInSync(view)
 	p.Where += "; " + failureAt("the leader", err)
 	if isDenied(err) {
-		p.AddFix("to let this node raise it, give its user the " + permissions[kmsg.IncrementalAlterConfigs] +
+		p.AddFix("to let this node raise it, give its user the " + remote.Permission(kmsg.IncrementalAlterConfigs) +
 			" permission on the cluster\n" + security.AnonymousCaveat)
 	}
 	return p

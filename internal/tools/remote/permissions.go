@@ -30,13 +30,16 @@ var permissions = map[kmsg.Key]string{
 	kmsg.UpdateFeatures:            "ALTER",
 }
 
+// Permission returns the operation on the cluster that a request needs, or "" if the tools do not send it.
+func Permission(api kmsg.Key) string { return permissions[api] }
+
 // fix returns the way out of a refusal, as far as it does not depend on the command.
 func (r *Refusal) fix() Fix {
 	if r.Code != kerr.ClusterAuthorizationFailed {
 		return codeFixes[r.Code]
 	}
 	grant := "give the user of this client the permission on the cluster that docs/apis.md lists for " + r.API.Name()
-	if permission, isKnown := permissions[r.API]; isKnown {
+	if permission := Permission(r.API); permission != "" {
 		grant = "give the user of this client the " + permission + " permission on the cluster"
 	}
 	if r.API == kmsg.DescribeCluster {
