@@ -11,7 +11,8 @@ import (
 )
 
 // This file reads a segment of a topic, whose batches can have producers, gaps and any size. When Kafka recovers such a
-// segment, it cuts the file at the first batch that is incomplete or has a wrong checksum.
+// segment, it cuts the file at the first batch that is incomplete or has a wrong checksum. The checksum does not cover
+// the offset of a batch. Kafka exits at a wrong offset, and can empty the whole segment at its next start.
 
 // ErrOldFormat reports a segment with messages of a format before Kafka 0.11. Nothing in their header would tell a
 // search where one begins.
@@ -21,6 +22,8 @@ const (
 	magicAt = 16 // in all formats
 
 	windowBytes = 256 << 10
+	// firstReach is how far a search looks at first. It covers a corrupt batch and the next one, at Kafka's default limit.
+	firstReach = 4 << 20
 )
 
 // Extent is the place of an intact batch in a segment.
@@ -80,38 +83,52 @@ func (s *segmentScanner) findCut() (position, lastKept int64) {
 		if !s.isIntact(batch) {
 			return position, lastKept
 		}
-		if s.hasOffsetsOf(batch) { // the checksum does not cover the offset
-			lastKept = batch.LastOffset
+		if batch.LastOffset <= lastKept || !s.hasOffsetsOf(batch) { // this batch has a wrong offset, or the one before
+			return 0, s.baseOffset - 1
 		}
-		position = batch.End
+		position, lastKept = batch.End, batch.LastOffset
 	}
 }
 
-// search returns the first intact batch from a position on whose offsets follow lastKept. The length of a corrupt batch
-// may be wrong too, so it tries each magic byte.
+// search returns the next intact batch from a position on whose offsets follow lastKept.
+//
+// The length of a corrupt batch may be wrong too, so the search tries each magic byte. But a value of small numbers
+// looks like thousands of headers, whose false lengths would each make the checksum read megabytes. So the batches that
+// end soon come first.
 func (s *segmentScanner) search(position, lastKept int64) (batch Extent, found bool) {
-	for {
+	batch, found = s.searchWithin(position, position+1, s.sizeBytes, lastKept)
+	for reach, limit := int64(firstReach), position; !found && limit < s.sizeBytes; reach *= 2 {
+		limit = position + reach
+		batch, found = s.searchWithin(position+1, limit, limit, lastKept)
+	}
+	return batch, found
+}
+
+// searchWithin is search for a batch that begins before startLimit, and ends by endLimit.
+func (s *segmentScanner) searchWithin(position, startLimit, endLimit, lastKept int64) (batch Extent, found bool) {
+	for position < startLimit {
 		data := s.peek(position, HeaderBytes)
 		if data == nil {
-			return Extent{}, false
+			break
 		}
-		starts := len(data) - HeaderBytes + 1 // the positions from which data has a whole header
+		starts := min(int64(len(data)-HeaderBytes+1), startLimit-position) // the positions that data has a header for
 		skipped := bytes.IndexByte(data[magicAt:magicAt+starts], magic)
 		if skipped < 0 {
-			position += int64(starts)
+			position += starts
 			continue
 		}
 		position += int64(skipped)
 		header := data[skipped:]
 		batch = extentOf(position, header)
-		// The checksum comes last, because a false length can make it read the rest of the segment.
 		count := int64(PeekBatch(header).Count)
 		fitsOffsets := count >= 0 && count <= batch.LastOffset-batch.BaseOffset+1 // compaction removes records
-		if batch.BaseOffset > lastKept && s.hasOffsetsOf(batch) && fitsOffsets && s.isIntact(batch) {
+		isPlausible := batch.End <= endLimit && batch.BaseOffset > lastKept && s.hasOffsetsOf(batch) && fitsOffsets
+		if isPlausible && s.isIntact(batch) {
 			return batch, true
 		}
 		position++
 	}
+	return Extent{}, false
 }
 
 func extentOf(position int64, header []byte) Extent {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"math/rand/v2"
 	"slices"
 	"syscall"
 	"testing"
@@ -62,7 +63,7 @@ func TestIntactAfterCut(t *testing.T) {
 			b[4] = b[4][:len(b[4])-1]
 		}, nil},
 		{"a higher magic byte", func(b [][]byte) { b[1][magicAt] = 3 }, nil},
-		{"only an offset is wrong", func(b [][]byte) { b[1][0] = 0x7f }, nil},
+		{"a gap in the offsets", func(b [][]byte) { b[4][5] = 1 }, nil},
 
 		{"a record", func(b [][]byte) { corrupt(b[1]) }, []int{2, 3, 4}},
 		{"the first batch", func(b [][]byte) { corrupt(b[0]) }, []int{1, 2, 3, 4}},
@@ -72,7 +73,14 @@ func TestIntactAfterCut(t *testing.T) {
 		{"a length beyond the end", func(b [][]byte) { b[1][8] = 1 }, []int{2, 3, 4}},
 		{"a negative length", func(b [][]byte) { b[1][8] = 0x80 }, []int{2, 3, 4}},
 		{"a hole", func(b [][]byte) { b[1] = make([]byte, 2*windowBytes+5) }, []int{2, 3, 4}},
-		{"a wrong offset before the cut", func(b [][]byte) { b[0][0] = 0x7f; corrupt(b[1]) }, []int{2, 3, 4}},
+		{"a hole beyond the first reach", func(b [][]byte) { b[1] = make([]byte, firstReach-30) }, []int{2, 3, 4}},
+		{"a large batch follows", func(b [][]byte) {
+			corrupt(b[1])
+			b[2] = topicBatch(testBaseOffset+2, make([]byte, 2*firstReach))
+		}, []int{2, 3, 4}},
+		{"an offset is too high for the segment", func(b [][]byte) { b[1][0] = 0x7f }, []int{0, 2, 3, 4}},
+		{"an offset is above the next", func(b [][]byte) { b[1][5] = 1 }, []int{0, 1 + 1<<16, 2, 3, 4}},
+		{"an offset is below the last", func(b [][]byte) { b[3][7] -= 2 }, []int{0, 1, 2, 1, 4}},
 		{"a wrong offset after the cut", func(b [][]byte) { corrupt(b[1]); b[2][0] = 0x7f }, []int{3, 4}},
 		{"a copy of a kept batch", func(b [][]byte) { corrupt(b[1]); b[2] = b[0] }, []int{3, 4}},
 		{"the corrupt record has a later batch", func(b [][]byte) {
@@ -119,6 +127,39 @@ func TestEachBatchAfterACorruptOneIsFound(t *testing.T) {
 			r.Fatalf("got %v, %v, want %v", got, err, want)
 		}
 	})
+}
+
+// countingReader counts the bytes that were read.
+type countingReader struct {
+	io.ReaderAt
+	bytes int
+}
+
+func (r *countingReader) ReadAt(p []byte, position int64) (int, error) {
+	r.bytes += len(p)
+	return r.ReaderAt.ReadAt(p, position)
+}
+
+func TestSmallNumbersCostNoLongReads(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	var value []byte
+	for range 50_000 {
+		value = binary.BigEndian.AppendUint32(value, random.Uint32N(3)) // false lengths of 16 MiB and more
+	}
+	const batches = 100
+	var segment []byte
+	for offset := range int64(batches) {
+		segment = append(segment, topicBatch(offset, value)...)
+	}
+	segment[11]++ // the first length
+
+	reader, found := &countingReader{ReaderAt: bytes.NewReader(segment)}, 0
+	for range IntactAfterCut(reader, int64(len(segment)), 0) {
+		found++
+	}
+	if found != batches-1 || reader.bytes > 2*len(segment) {
+		t.Errorf("found %d batches, and read %d bytes of %d", found, reader.bytes, len(segment))
+	}
 }
 
 func TestOldMessageIsNoCut(t *testing.T) {

@@ -113,7 +113,7 @@ func (n *node) saveIntactBatches(r repair, deadline time.Time) (isChecked bool, 
 		if n.DryRun {
 			verb = "would save"
 		}
-		n.warn("%s has a corrupt record, at which Kafka will cut it. --auto %s the intact records between the offsets %d "+
+		n.warn("%s has a corrupt record, so Kafka will cut it. --auto %s the intact records between the offsets %d "+
 			"and %d in %s. Unless another replica has them, %s", r.path(".log"), verb, part.baseOffset, part.lastOffset,
 			saved, seeSavedRecords)
 	}
