@@ -34,6 +34,7 @@ func init() { // some fixes refer to the tables
 		newFix("change the owner", `chown -R|give user id`, (*world).changeOwner),
 		newFix("delete a file", `rm -f`, (*world).deleteFile),
 		newFix("write partition.metadata", printedTopicIDCommand.String(), onNode((*world).writeTopicIDs)),
+		newFix("copy partition.metadata", printedTopicIDCopy.String(), onNode((*world).copyTopicIDs)),
 		newFix("permission", `permission`, onNode((*world).grantPermissions)),
 		newFix("change node.id", `node\.id`, onNode((*world).removeTwin)),
 		newFix("correct the list", `controller\.quorum\.(voters|bootstrap\.servers)`, onNode((*world).restoreList)),

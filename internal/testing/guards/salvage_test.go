@@ -62,12 +62,27 @@ func (v *volume) copiesOf(p partition) []*replica {
 	})
 }
 
-var printedTopicIDCommand = regexp.MustCompile(`write the missing files: kstorage format --auto .*--write-topic-ids`)
+var (
+	printedTopicIDCommand = regexp.MustCompile(`missing files: kstorage format --auto .*--write-topic-ids`)
+	printedTopicIDCopy    = regexp.MustCompile(`copy partition.metadata with cp -p`)
+)
 
 // writeTopicIDs makes the node's next boots run the printed command.
 func (*world) writeTopicIDs(n *node) (changed bool) {
 	changed = !n.writesTopicIDs
 	n.writesTopicIDs = true
+	return changed
+}
+
+// copyTopicIDs gives a node's replicas the partition.metadata of their topic, unless that was created again.
+func (w *world) copyTopicIDs(n *node) (changed bool) {
+	for p := range w.committedPartitions() {
+		if v := n.volumeOf(p); v != nil && v.replica(p).withoutID {
+			v.replica(p).withoutID = false
+			v.written = false
+			changed = true
+		}
+	}
 	return changed
 }
 
@@ -156,6 +171,9 @@ func (w *world) bootSalvaging(n *node) []refusal {
 func (w *world) salvage(r refusal) (changed bool) {
 	if printedLostDisk.MatchString(r.text) {
 		return w.mount(r.node) || w.giveUpDisk(r)
+	}
+	if printedTopicIDCopy.MatchString(r.text) {
+		return w.copyTopicIDs(r.node)
 	}
 	return printedTopicIDCommand.MatchString(r.text) && w.writeTopicIDs(r.node)
 }

@@ -26,6 +26,8 @@ type directories struct {
 	metaprops.Ensemble
 	contents map[string]content // by path
 	nodeID   int32
+
+	inOwnLog map[string]bool // by name: the replicas without partition.metadata whose ids the broker's own log has
 }
 
 // content is what a log directory has. A directory that does not exist is known to have nothing.

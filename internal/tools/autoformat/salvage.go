@@ -20,7 +20,7 @@ type salvage struct {
 	// The empty data directories, if the records are on a missing disk. The operator may have to give those records up.
 	mountPoints []string
 
-	lacksTopicIDs bool // in place of a fix, because the way out is the node's own command
+	canWriteTopicIDs bool // the node's own command is the way out, in place of fix
 }
 
 const restartWaitingRun = "a run that waits does not notice these changes, so restart it"
@@ -36,12 +36,15 @@ func (d directories) findSalvage(view metadata.BrokerView, isEndangered func(rep
 			fix:   d.fixMisplaced(view),
 		}
 	}
-	if atRisk := d.topicIDsAtRisk(view, isEndangered); len(atRisk) > 0 {
+	// A replica of an offline partition may have the best log that is left, even if the controller would not elect it.
+	hasOtherLeader := func(r replica) bool { return isSafe(r) && r.Leader != metadata.NoLeader }
+	if atRisk := slices.DeleteFunc(d.replicasWithoutTopicID(view), hasOtherLeader); len(atRisk) > 0 {
 		return &salvage{
 			verb:  "has replicas without partition.metadata",
 			where: "Kafka would rename these to -stray, because they lack partition.metadata: " + abbreviate(atRisk),
+			fix:   fixUnknownTopic,
 
-			lacksTopicIDs: true,
+			canWriteTopicIDs: len(d.withKnownTopic(atRisk)) > 0,
 		}
 	}
 	// --accept-lost-replicas covers all replicas, so it must not be offered here while it could truncate another broker.
@@ -61,7 +64,7 @@ func (d directories) findSalvage(view metadata.BrokerView, isEndangered func(rep
 
 // fixSalvage returns the ways out that need no leader.
 func (n *node) fixSalvage(s *salvage) string {
-	if s.lacksTopicIDs {
+	if s.canWriteTopicIDs {
 		return n.fixTopicIDs()
 	}
 	if s.mountPoints == nil {

@@ -51,23 +51,35 @@ func (d directories) replicasWithoutTopicID(view metadata.BrokerView) []replica 
 	})
 }
 
-// topicIDsAtRisk returns those replicasWithoutTopicID that the broker cannot count on fetching from another leader. A
-// replica of an offline partition may have the best log that is left, even if the controller would not elect it.
-func (d directories) topicIDsAtRisk(view metadata.BrokerView, isEndangered func(replica) bool) []replica {
-	return slices.DeleteFunc(d.replicasWithoutTopicID(view), func(r replica) bool {
-		return !r.isOnlyOne() && !isEndangered(r) && r.Leader != metadata.NoLeader
-	})
-}
-
 // emptyFollowers returns those replicasWithoutTopicID that have no records, and that the controller does not trust. A
 // new follower may skip ahead to its leader's first offset before Kafka has written its partition.metadata.
 func (d directories) emptyFollowers(own metadata.BrokerView) []replica {
 	stakes := d.stakesWithoutTopicID()
 	return slices.DeleteFunc(d.replicasWithoutTopicID(own), func(r replica) bool {
-		isTrusted := r.ISR.Contains(d.nodeID) || r.ELR.Contains(d.nodeID) || r.LastKnownELR.Contains(d.nodeID)
-		return stakes[r.name()] == recordsAtStake || r.isOnlyOne() || isTrusted
+		return stakes[r.name()] == recordsAtStake || r.isTrustedOn(d.nodeID)
 	})
 }
+
+// isTrustedOn reports whether a broker has the only replica, or is in sync, eligible or the last leader.
+func (r replica) isTrustedOn(broker int32) bool {
+	return r.isOnlyOne() || r.ISR.Contains(broker) || r.ELR.Contains(broker) || r.LastKnownELR.Contains(broker)
+}
+
+// withKnownTopic returns those replicas for which a log shows the topic that their records belong to. The leader alone
+// may know a newer topic of the same name, which must not get the old records. But a controller never trusts a broker
+// with a topic that was created while that broker was down.
+func (d directories) withKnownTopic(replicas []replica) []replica {
+	return slices.DeleteFunc(slices.Clone(replicas), func(r replica) bool {
+		return !d.inOwnLog[r.name()] && !r.isTrustedOn(d.nodeID)
+	})
+}
+
+// fixUnknownTopic is for replicas that lack their topic id, and are not withKnownTopic. Their partitions are offline.
+const fixUnknownTopic = "start the other brokers of these partitions. A run that waits then goes on by itself\n" +
+	"this broker's metadata log does not show which topic the records belong to. So only if the topic was not created " +
+	"again since the broker stopped, copy partition.metadata with cp -p from another partition or replica of the topic, " +
+	"and restart this run\n" +
+	`if no other replica is left, see "Accept the loss" in docs/replace-a-disk.md`
 
 // withTopicIDsOf returns the directories as if these replicas had their partition.metadata.
 func (d directories) withTopicIDsOf(replicas []replica) directories {
@@ -98,16 +110,13 @@ func (n *formattedNode) writeOwnTopicIDs(log ownLog) error {
 	return n.writeTopicIDs(view, n.dirs.replicasWithoutTopicID(view))
 }
 
-// writeLeadersTopicIDs serves a broker whose own log does not have the ids. The leader may know a newer topic of the
-// same name, which must not get the old records. Another broker leads a topic that was created while this broker was
-// down, so only the replicas that the run would wait for get an id.
+// writeLeadersTopicIDs serves a broker whose own log does not have the ids.
 func (n *joiningNode) writeLeadersTopicIDs(cluster clusterView) error {
 	if !n.WriteTopicIDs || cluster.skipped.Replicas {
 		return nil
 	}
 	view := cluster.image.ViewOf(n.Config.NodeID)
-	isEndangered := func(r replica) bool { return n.isEndangered(cluster.image, r) }
-	return n.writeTopicIDs(view, n.dirs.topicIDsAtRisk(view, isEndangered))
+	return n.writeTopicIDs(view, n.dirs.withKnownTopic(n.dirs.replicasWithoutTopicID(view)))
 }
 
 // writeTopicIDs gives these replicas their ids. If two directories have a copy without the id, both get it, because the

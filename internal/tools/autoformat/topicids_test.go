@@ -185,6 +185,17 @@ func TestLatePasteGivesNoRecordsToANewerTopic(t *testing.T) {
 		b.startOwnLeader()
 		b.expectIDs(writing(b.online()), "joined", nil)
 	})
+	eachStop(t, "and that topic is offline", func(b *usedBroker) {
+		b.recreateBForTheLeader(1, 2)
+		b.follow("b", b.ids[1], metadata.NoLeader)
+		b.remove("m")
+		b.startOwnLeader()
+		const waits = `error.* lack partition.metadata: b-0\nstart the other brokers [^\n]*\n[^\n]*cp -p`
+		b.expectIDs(b.online(), waits, nil)
+		b.expectIDs(writing(b.online()), waits, nil)
+		b.follow("b", b.ids[1], 2)
+		b.expectIDs(b.online(), "joined", nil)
+	})
 }
 
 func TestTopicIDThatComesBackDuringAWaitIsKept(t *testing.T) {
