@@ -12,12 +12,19 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
 )
 
 // Files returns the files to print for a path. For a log directory, or the directory of its metadata log, these are
 // meta.properties, quorum-state, the snapshots and the segments, oldest first. Any other path stands for itself.
 func Files(path string) ([]string, error) {
+	if logdir.IsSavedName(filepath.Base(path)) { // as a part of the metadata log, it would look corrupt
+		return nil, &problem.Problem{
+			What: path + " has records of a topic, and no metadata",
+			Fix:  `see "Read saved records" in docs/replace-a-disk.md`,
+		}
+	}
 	if !isDirectory(path) {
 		return []string{path}, nil
 	}
