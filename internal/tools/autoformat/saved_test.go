@@ -46,19 +46,7 @@ func (b *usedBroker) writeUnclosed(partition, segment string) {
 }
 
 // saved returns the files beside the partitions that have records, by their names.
-func (b *usedBroker) saved() map[string]string {
-	files := map[string]string{}
-	for _, pattern := range []string{"d?/*.log", "d?/" + savingName} {
-		names, err := fs.Glob(os.DirFS(b.dir), pattern)
-		must(b.t, err)
-		for _, name := range names {
-			content, err := os.ReadFile(b.path(name))
-			must(b.t, err)
-			files[name] = string(content)
-		}
-	}
-	return files
-}
+func (b *usedBroker) saved() map[string]string { return b.read("d?/*.log", "d?/"+savingName) }
 
 // expectSaved takes the contents in the order of their names.
 func (b *usedBroker) expectSaved(want ...string) {
