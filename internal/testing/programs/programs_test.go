@@ -15,7 +15,7 @@ import (
 // inModule makes a small module the working directory. Its program kstorage prints a word from another package.
 func inModule(t *testing.T) {
 	t.Chdir(t.TempDir())
-	write(t, "go.mod", "module kstorage\n\ngo 1.26\n")
+	write(t, "go.mod", "module kstorage\n\ngo 1.27\n")
 	write(t, "cmd/kstorage/main.go", `package main; import "kstorage/word"; func main() { print(word.Word) }`)
 	write(t, "word/word.go", `package word; const Word = "old"`)
 	write(t, "internal/testing/isolated/isolated.go", `package isolated; func init() { print("isolated ") }`)
