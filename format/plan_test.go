@@ -317,7 +317,7 @@ func standaloneOptions(dirs ...string) Options {
 // put makes a file durable, with its parents. A name that ends with a slash is a directory.
 func put(t testing.TB, d disk.FS, name, content string) {
 	t.Helper()
-	dir := name[:strings.LastIndexByte(name, '/')]
+	dir, _, _ := strings.CutLast(name, "/")
 	if err := d.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}

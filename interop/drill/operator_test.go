@@ -106,7 +106,8 @@ var (
 
 // hasEnded reports whether a log goes on after a wait of format.
 func hasEnded(log, wait string) bool {
-	return strings.TrimSpace(log[strings.LastIndex(log, wait)+len(wait):]) != ""
+	_, rest, _ := strings.CutLast(log, wait)
+	return strings.TrimSpace(rest) != ""
 }
 
 // followWarning follows a warning of --auto about a node that now runs.

@@ -62,12 +62,12 @@ func HasPartitions(fsys disk.FS, e metaprops.Ensemble) bool {
 
 // ParsePartition splits a name such as orders-0. It reports false for a directory that Kafka has marked with a suffix.
 func ParsePartition(name string) (topic string, partition int32, ok bool) {
-	dash := strings.LastIndex(name, "-")
-	number, err := strconv.ParseInt(name[dash+1:], 10, 32)
-	if dash < 0 || err != nil {
+	topic, digits, _ := strings.CutLast(name, "-")
+	number, err := strconv.ParseInt(digits, 10, 32)
+	if err != nil {
 		return "", 0, false
 	}
-	return name[:dash], int32(number), true
+	return topic, int32(number), true
 }
 
 // TopicID reads the topic id in the directory of a partition.

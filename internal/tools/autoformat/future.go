@@ -23,7 +23,7 @@ func (d directories) futureCopies() map[string]futureCopy {
 	for _, dir := range d.Dirs {
 		for _, name := range d.contents[dir.Path].partitions {
 			if strings.HasSuffix(name, "-future") {
-				partition := name[:strings.LastIndex(name, ".")]
+				partition, _, _ := strings.CutLast(name, ".")
 				futures[partition] = futureCopy{dir.Path, name}
 			}
 		}

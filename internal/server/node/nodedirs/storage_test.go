@@ -63,7 +63,7 @@ func (f files) disk(t testing.TB) *crashdisk.Disk {
 	t.Helper()
 	d := crashdisk.New()
 	for name, content := range f {
-		dir := name[:strings.LastIndexByte(name, '/')]
+		dir, _, _ := strings.CutLast(name, "/")
 		if err := d.MkdirAll(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}
