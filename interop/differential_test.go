@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"kstorage/internal/testing/recorded"
 )
 
 var (
@@ -130,7 +132,7 @@ func filesIn(t *testing.T, work string) files {
 				}
 				return "directory.id=RANDOM"
 			})
-			text += " " + dateLine.ReplaceAllString(properties, "#DATE")
+			text += " " + dateLine.ReplaceAllString(recorded.InOrderOfJava17(properties), "#DATE")
 		default:
 			text += " " + readFile(t, path)
 		}

@@ -4,6 +4,7 @@ package interop
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,7 +25,7 @@ type secured struct {
 // refusedWay is a way that the listener refuses.
 type refusedWay struct {
 	way
-	reason string // part of what kfeatures prints
+	reason *regexp.Regexp // in what kfeatures prints
 }
 
 func startSecured(t *testing.T, level string) secured {
@@ -56,13 +57,13 @@ func startSecured(t *testing.T, level string) secured {
 	wrong256, wrong512 := scramSettings("SCRAM-SHA-256", "alice", "builder"), scramSettings("SCRAM-SHA-512", "bob", "x")
 	s.refused = []refusedWay{
 		{secure("wrong password", server, n.saslAddress(), "SASL_PLAINTEXT", wrong256),
-			"invalid credentials with SASL mechanism SCRAM-SHA-256"},
+			regexp.MustCompile("invalid credentials with SASL mechanism SCRAM-SHA-256")},
 		{secure("no trust store", server, at["SASLSSL"], "SASL_SSL", bob),
-			"certificate signed by unknown authority"},
+			regexp.MustCompile("certificate signed by unknown authority")},
 		{secure("no certificate", server, at["SSL"], "SSL", files.trusting("JKS")),
-			"tls: bad certificate"},
+			regexp.MustCompile("tls: (bad certificate|certificate required)")}, // the alerts of Java 17 and of Java 25
 		{secure("controller, wrong password", controller, at["CONTROLLERSASLSSL"], "SASL_SSL",
-			wrong512, files.trusting("JKS")), "invalid credentials with SASL mechanism SCRAM-SHA-512"},
+			wrong512, files.trusting("JKS")), regexp.MustCompile("invalid credentials with SASL mechanism SCRAM-SHA-512")},
 	}
 	s.wait(t, started)
 	return s
@@ -91,7 +92,7 @@ func TestFeaturesOfKafka(t *testing.T) {
 		for _, w := range s.refused {
 			args := append(slices.Clone(w.args), "describe")
 			want, got := kafkaTool(t, featureTool, args...), kfeatures(t, args...)
-			if checkSame(t, got, want); want.exit != 1 || !strings.Contains(got.stderr, w.reason) {
+			if checkSame(t, got, want); want.exit != 1 || !w.reason.MatchString(got.stderr) {
 				t.Errorf("%s: want a refusal with %q: %s\n%s", w.name, w.reason, want, got)
 			}
 		}

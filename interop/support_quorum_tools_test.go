@@ -34,7 +34,7 @@ func (s secured) compareQuorum(t *testing.T) {
 		ours, theirs := describe(w.way)
 		name := exception.FindString(theirs.stderr)
 		if ours.exit != 1 || theirs.exit != 1 || ours.stdout != "" || name == "" ||
-			exception.FindString(ours.stderr) != name || !strings.Contains(ours.stderr, w.reason) {
+			exception.FindString(ours.stderr) != name || !w.reason.MatchString(ours.stderr) {
 			t.Errorf("%s: want a refusal with %q:\n%s\n%s", w.name, w.reason, ours, theirs)
 		}
 	}

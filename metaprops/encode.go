@@ -11,8 +11,8 @@ import (
 	"kstorage/internal/config/javaprops"
 )
 
-// Encode returns the content of the file as Kafka writes it. The date goes into the comment at the top, in its own
-// time zone.
+// Encode returns the content of the file as Kafka writes it on Java 17. The date goes into the comment at the top, in
+// its own time zone.
 func (p Properties) Encode(date time.Time) []byte {
 	dst := append(appendDate([]byte("#\n#"), date), '\n')
 	for _, property := range p.properties() {
@@ -24,7 +24,8 @@ func (p Properties) Encode(date time.Time) []byte {
 
 type property struct{ key, value string }
 
-// properties returns the properties in the order of a Java hash table, in which Kafka writes them.
+// properties returns the properties in the order of a hash table of Java 17. On Java 25, Kafka writes them sorted. No
+// reader depends on the order.
 func (p Properties) properties() []property {
 	properties := make([]property, 0, 4)
 	if p.NodeID != NoNode || p.Version != V0 {

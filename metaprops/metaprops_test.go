@@ -175,7 +175,7 @@ type encodeRecord struct {
 	Read      string
 }
 
-// Encode writes the same bytes as Kafka, and Properties.ClusterID is the id that a server reads from them.
+// Encode writes the same bytes as Kafka on Java 17, and Properties.ClusterID is the id that a server reads from them.
 func TestEncodeAsKafka(t *testing.T) {
 	date := time.Date(2026, 11, 30, 5, 36, 43, 0, time.UTC)
 	for _, record := range records[encodeRecord](t, "encode.jsonl") {

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,6 +17,8 @@ import (
 
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/testing/recorded"
+	"kstorage/metaprops"
 )
 
 // Positions in the header of a batch.
@@ -74,7 +77,7 @@ var (
 	formattingLines = regexp.MustCompile(`(?m)(^Formatting .*\n)+`)
 )
 
-// withoutRandom returns a text that two runs of a case have in common.
+// withoutRandom returns a text that two runs of a case have in common, even on different releases of Java.
 func withoutRandom(a *txtar.Archive) string {
 	masked := txtar.Archive{Comment: a.Comment}
 	var inputs string
@@ -84,6 +87,9 @@ func withoutRandom(a *txtar.Archive) string {
 		}
 		if name, isBinary := strings.CutSuffix(f.Name, ".hex"); isBinary {
 			f.Data = maskBytes(f.Data, strings.TrimPrefix(name, "post/"), string(a.Comment))
+		}
+		if strings.HasPrefix(f.Name, "post/") && path.Base(f.Name) == metaprops.FileName {
+			f.Data = []byte(recorded.InOrderOfJava17(string(f.Data)))
 		}
 		masked.Files = append(masked.Files, f)
 	}

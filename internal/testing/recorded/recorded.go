@@ -34,3 +34,12 @@ func WithoutLaterFeatures(stdout string, release *features.Release) string {
 	}
 	return stdout
 }
+
+// sortedProperties is the end of a meta.properties that Kafka's tool has written on Java 25.
+var sortedProperties = regexp.MustCompile(`(?m)^(cluster\.id=.*\n)(directory\.id=.*\n)(node\.id=.*\n)(version=.*\n)\z`)
+
+// InOrderOfJava17 returns a meta.properties of Kafka's tool as that tool writes it on Java 17, whose order of the keys
+// we use. On Java 25, it sorts them. Any other text stays as it is.
+func InOrderOfJava17(properties string) string {
+	return sortedProperties.ReplaceAllString(properties, "$3$2$4$1")
+}
