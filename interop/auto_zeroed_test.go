@@ -61,6 +61,13 @@ func followFixesOfZeroedFiles(t *testing.T, r *release) {
 		}
 		deleteAsAdvised(t, n, file, "the other files have all records")
 	}
+	s = startAll(t, line, n)[0]
+	checkRecords(t, n, "orders", 2)
+
+	// Windows line ends are no corruption.
+	stopServers(t, s)
+	shellIn(t, n.metadataDir(), `sed -i 's/$/\r/' leader-epoch-checkpoint partition.metadata`)
+	byKstorage.run(t, n, "format", "--auto").require(t, 0, "already formatted")
 	startAll(t, line, n)
 	checkRecords(t, n, "orders", 2)
 }

@@ -135,7 +135,7 @@ func AppendEpochStarts(dst []byte, entries []raft.EpochStart) []byte {
 }
 
 // DecodeEpochStarts parses the content of a leader-epoch-checkpoint file. Errors are *CorruptError without the file
-// name. Kafka creates the file empty, and leaves it so until the first epoch begins.
+// name. Kafka creates the file empty, and leaves it so until the first epoch begins. It also reads Windows line ends.
 func DecodeEpochStarts(data []byte) ([]raft.EpochStart, error) {
 	if len(data) == 0 {
 		return nil, nil
@@ -153,7 +153,7 @@ func DecodeEpochStarts(data []byte) ([]raft.EpochStart, error) {
 		}
 		line, _, _ = strings.Cut(text[offset:], "\n")
 		end = min(offset+len(line)+1, len(text))
-		return line, true
+		return strings.TrimSuffix(line, "\r"), true
 	}
 	if line, ok := next(); !ok || line != "0" {
 		return nil, corrupt("the first line must be the version, 0, not %.20q", line)
@@ -186,7 +186,8 @@ func DecodeEpochStarts(data []byte) ([]raft.EpochStart, error) {
 
 // checkPartitionMetadata checks the content of partition.metadata.
 func checkPartitionMetadata(data []byte) error {
-	if strings.TrimSuffix(string(data), "\n") != partitionMetadata {
+	text := strings.ReplaceAll(string(data), "\r\n", "\n")
+	if strings.TrimRight(text, "\r\n") != partitionMetadata {
 		return fmt.Errorf("the content is %.100q, but the metadata log needs %q", data, partitionMetadata)
 	}
 	return nil

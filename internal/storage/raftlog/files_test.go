@@ -152,6 +152,21 @@ func TestEpochStartsGolden(t *testing.T) {
 	}
 }
 
+// An editor or a transfer in text mode leaves such files, and Kafka starts with them.
+func TestWindowsLineEnds(t *testing.T) {
+	for _, test := range epochStarts {
+		data := bytes.ReplaceAll(golden(t, test.name), []byte("\n"), []byte("\r\n"))
+		if got, err := DecodeEpochStarts(data); err != nil || !slices.Equal(got, test.want) {
+			t.Errorf("%s: decoded %v, %v", test.name, got, err)
+		}
+	}
+	for _, end := range []string{"", "\r", "\r\n"} { // Kafka ends the file without a line break
+		if err := checkPartitionMetadata([]byte("version: 0\r\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ" + end)); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 func TestEpochStartsErrors(t *testing.T) {
 	tests := []struct {
 		why, text string
