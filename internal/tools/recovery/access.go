@@ -181,11 +181,18 @@ func (f accessFS) Create(name string, perm fs.FileMode) (disk.File, error) {
 	hasSecrets := perm&ofOthers == 0
 	if hasSecrets { // even if the node's older files are open to all
 		wanted.mode &^= ofOthers
+	} else if f.isInOpenVolume(name) { // any user can be the node, and ownerSteps covers only the metadata directory
+		wanted.mode |= 0o044
 	}
 	if err := wanted.applyTo(file.(descriptor)); err != nil {
 		return nil, errors.Join(err, file.Close(), f.Remove(name))
 	}
 	return file, nil
+}
+
+func (f accessFS) isInOpenVolume(name string) bool {
+	dir, err := f.Stat(disk.Parent(name))
+	return err == nil && disk.IsOpenToAll(dir)
 }
 
 func (f accessFS) MkdirAll(name string, perm fs.FileMode) error {
