@@ -144,7 +144,11 @@ func writeUsedDirectory(dir string, id uuid.UUID, replicas []replicaName) error 
 	list := fmt.Appendf(nil, "0\n%d\n", len(replicas))
 	for _, r := range replicas {
 		list = fmt.Appendln(list, r.topic, r.partition, 0)
-		if err := os.Mkdir(filepath.Join(dir, fmt.Sprint(r.topic, "-", r.partition)), 0o755); err != nil {
+		partition := filepath.Join(dir, fmt.Sprint(r.topic, "-", r.partition))
+		if err := os.Mkdir(partition, 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(partition, "00000000000000000000.log"), nil, 0o644); err != nil {
 			return err
 		}
 	}

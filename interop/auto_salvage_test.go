@@ -130,11 +130,49 @@ func TestAutoDiskThatDropsOut(t *testing.T) {
 	n.auto(0, noMessage)
 }
 
+// TestAutoDiskBelowDirectoryIDs runs below metadata.version 3.7-IV2, where only the files of the remaining
+// disk show that the empty one is not new.
+func TestAutoDiskBelowDirectoryIDs(t *testing.T) {
+	t.Parallel()
+	for _, r := range testedReleases(t) {
+		t.Run(r.version, func(t *testing.T) {
+			controller := newRelaidNode(t, r, 1, "controller", nil)
+			n := newRelaidNode(t, r, 2, "broker", controller.node)
+			n.quorum = staticVoters(controller.node)
+			for _, formatted := range []*node{controller.node, n.node} {
+				byKstorage.format(t, formatted.write(t, n.quorum), "--kafka-version", r.version, "--release-version", "3.6")
+			}
+			controller.start()
+			n.start()
+			n.createWithRecords("single", "2,2")
+			n.stop()
+
+			for _, dir := range []string{"d1", "d2"} { // d1 also has the metadata
+				n.shell("mv " + dir + " volume && mkdir " + dir)
+				held := n.startHeld(`the replicas of broker 2, .* a missing disk has the only replica of single-\d$`)
+				held.wait(t, "check that the disk is mounted")
+				killServers(held)
+				n.shell("rmdir " + dir + " && mv volume " + dir)
+			}
+			n.set("log.dirs", "d1", "d2", "d3")
+			n.auto(0, noMessage)
+			n.start()
+			checkRecords(t, n.node, "single", 2)
+
+			n.stop()
+			n.shell("rm -r d2")
+			n.paste(n.auto(1, `give up these records: (kstorage .*)\n`))
+			n.start()
+			checkRecords(t, n.node, "single", 1)
+		})
+	}
+}
+
 // printedTopicIDCommand returns the way out of a waiting run, for a shell.
 func printedTopicIDCommand(t *testing.T, held *server) string {
 	t.Helper()
 	held.wait(t, "if an interrupted copy is the cause")
-	_, command, _ := strings.Cut(held.wait(t, "otherwise"), "write the missing files: kstorage ")
+	_, command, _ := strings.Cut(held.wait(t, "otherwise write"), "write the missing files: kstorage ")
 	return `"` + lab.kstorage + `" ` + command
 }
 

@@ -35,6 +35,7 @@ const (
 	consumerTool    = "org.apache.kafka.tools.consumer.ConsoleConsumer"
 	electionTool    = "org.apache.kafka.tools.LeaderElectionCommand"
 	offsetsTool     = "org.apache.kafka.tools.GetOffsetShell"
+	deletionTool    = "org.apache.kafka.tools.DeleteRecordsCommand"
 	keyTool         = "sun.security.tools.keytool.Main"
 	toolLimit       = 3 * time.Minute // the tools give up earlier
 )

@@ -8,7 +8,8 @@ import (
 	"kstorage/internal/kraft/record"
 )
 
-// brokerFilter keeps the partitions of other brokers out of an image, and all configurations but SharedMinInSync.
+// brokerFilter keeps the partitions of other brokers out of an image, and all configurations that a BrokerView does not
+// show.
 //
 // It drops only records that the whole image would accept. The partial image gets all others, and refuses the same ones
 // as the whole image. So a loader skips the same records with and without a filter.
@@ -58,7 +59,7 @@ func (f *brokerFilter) followTransaction(m *record.Message) {
 func (f *brokerFilter) drops(r record.Record, image *Image) bool {
 	switch r := r.(type) {
 	case *record.Config:
-		return !isSharedMinInSync(r)
+		return !isSharedMinInSync(r) && r.Name != tieredKey
 	case *record.RemoveTopic:
 		delete(f.dropped, r.TopicID)
 	case *record.Partition:

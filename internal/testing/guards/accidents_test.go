@@ -72,7 +72,7 @@ func (w *world) apply(a accident) {
 	case filesRemoved:
 		w.stopNode(n, a.variant)
 		n.removeAllButProperties()
-	case topicRecreated, reassignedAndBack, replicaRemoved, topicIDRemoved, dataDiskGone:
+	case topicRecreated, reassignedAndBack, replicaRemoved, topicIDRemoved, segmentsRemoved, dataDiskGone:
 		w.applyToPartition(a, n)
 	case votersLost:
 		for _, n := range w.controllers() {
@@ -103,6 +103,9 @@ func (w *world) applyToPartition(a accident, n *node) {
 	case a.kind == topicIDRemoved:
 		w.stopNode(n, a.variant)
 		n.removeTopicID(p)
+	case a.kind == segmentsRemoved:
+		w.stopNode(n, a.variant)
+		w.removeSegments(p, n)
 	default:
 		w.stopNode(n, a.variant)
 		w.removeReplica(p, n)

@@ -139,6 +139,9 @@ func (w *world) writeVolume(n *node, v *volume, path string) {
 	for name, r := range v.replicas {
 		r.writeFiles(filepath.Join(path, name))
 	}
+	for _, name := range v.emptied {
+		must(os.MkdirAll(filepath.Join(path, name), 0o755)) // the operator may have copied a replica there
+	}
 	if v.hasRun && !v.cleared && n.broker && v != n.volumes[n.metadataDir] {
 		v.highWatermarks.write(path, "replication-offset-checkpoint")
 		v.recoveryPoints.write(path, "recovery-point-offset-checkpoint")

@@ -191,6 +191,8 @@ func TestKnownAccidents(t *testing.T) {
 		{"the last replica in sync loses partition.metadata",
 			scenario{three, []accident{after(hostDead, 12), after(topicIDRemoved, 11)}, boot},
 			"fix: write partition.metadata"},
+		{"the last replica in sync loses all its segments",
+			scenario{three, []accident{after(hostDead, 12), after(segmentsRemoved, 11)}, boot}, "plan: an election is run"},
 		{"a follower of an offline partition loses its log, and partition.metadata",
 			scenario{three, []accident{after(topicIDRemoved, 11), after(logRemoved, 11), after(hostDead, 12)}, boot},
 			"fix: copy partition.metadata"},

@@ -29,6 +29,7 @@ type volume struct {
 
 	replicas       map[string]*replica // by the name of the partition
 	deleted        []string            // the directories of replicas that Kafka has renamed
+	emptied        []string            // the directories of replicas that have lost all their files, until the next start
 	strays         map[string]*replica // Kafka has renamed them for lack of a topic id, but keeps their records
 	highWatermarks offsetCheckpoint
 	recoveryPoints offsetCheckpoint

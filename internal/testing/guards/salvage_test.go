@@ -20,9 +20,11 @@ import (
 func (r *replica) writeFiles(path string) {
 	must(os.Mkdir(path, 0o755))
 	if r.last == nil {
+		writeFile(path, segmentName(0), nil)
 		return
 	}
 	writeFile(path, segmentName(0), []byte("records"))
+	writeFile(path, raftlog.EpochStartsName, []byte("0\n1\n0 0\n"))
 	if !r.withoutID {
 		writeFile(path, raftlog.PartitionMetadataName, []byte("version: 0\ntopic_id: "+kafkaid.String(r.topicID)))
 	}
@@ -37,6 +39,18 @@ func (n *node) removeTopicID(p partition) {
 	v.replica(p).withoutID = true
 	v.written = false
 	n.wasWorking = false
+}
+
+// removeSegments is a job that deletes all files of an idle partition, but not its directory.
+func (w *world) removeSegments(p partition, n *node) {
+	v := n.volumeOf(p)
+	if v == nil || v.replica(p).last == nil {
+		return
+	}
+	w.removeReplica(p, n)
+	if v.replica(p) == nil {
+		v.emptied = append(v.emptied, p.name)
+	}
 }
 
 // renameStrays is what a starting broker does with the replicas that lack their topic id. Their records still count,
@@ -115,6 +129,7 @@ func (n *node) removeAllButProperties() {
 		clear(v.replicas)
 		clear(v.strays)
 		v.deleted = nil
+		v.emptied = nil
 		v.highWatermarks = offsetCheckpoint{}
 		v.recoveryPoints = offsetCheckpoint{}
 		v.cleared = true

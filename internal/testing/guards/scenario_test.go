@@ -89,6 +89,7 @@ const (
 	kafkaUpgraded     accidentKind = "Kafka upgraded"                  // accident.disk is the novelty
 	replicaRemoved    accidentKind = "replica removed"                 // the node had stopped cleanly
 	topicIDRemoved    accidentKind = "partition.metadata removed"      // the node had stopped cleanly
+	segmentsRemoved   accidentKind = "segments removed"                // the node had stopped cleanly
 	dataDiskGone      accidentKind = "disk of a replica gone"          // it is lost, and not only unmounted
 	filesRemoved      accidentKind = "rm -rf *-*"                      // the node had stopped cleanly
 	startFailed       accidentKind = "Kafka starts and gives up"       // the node had stopped cleanly
@@ -285,7 +286,7 @@ var likelyAccidents = map[questionKind][]accidentKind{
 		listEdited, idCopied, hostDead, hostDead, hostDead, nodeDeaf, nodeStale, powerCut, votersLost, refused, ignored,
 		machineLost, nameFails, replicaRemoved, replicaRemoved, topicRecreated, reassignedAndBack,
 		oldSnapshotLost, fileFaulty, fileFaulty, kafkaUpgraded, kafkaUpgraded, kafkaUpgraded, startFailed,
-		dataDiskGone, dataDiskGone, topicIDRemoved, topicIDRemoved, filesRemoved, filesRemoved,
+		dataDiskGone, dataDiskGone, topicIDRemoved, topicIDRemoved, filesRemoved, filesRemoved, segmentsRemoved,
 	},
 	askRestart: {
 		topicRecreated, topicRecreated, reassignedAndBack, reassignedAndBack, nodeRestarted, nodeKilled, oldSnapshotLost,

@@ -311,6 +311,7 @@ func (w *world) startNode(n *node) {
 		w.renameStrays(n, n.volumes[dir])
 		n.volumes[dir].hasRun = true
 		n.volumes[dir].cleared = false
+		n.volumes[dir].emptied = nil
 		n.volumes[dir].written = false
 	}
 	n.power = running

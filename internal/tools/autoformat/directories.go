@@ -27,7 +27,7 @@ type directories struct {
 	contents map[string]content // by path
 	nodeID   int32
 
-	inOwnLog map[string]bool // by name: the replicas without partition.metadata whose ids the broker's own log has
+	ownTopicIDs map[string]uuid.UUID // by name: what the broker's own log has for replicas without partition.metadata
 }
 
 // content is what a log directory has. A directory that does not exist is known to have nothing.
@@ -41,8 +41,9 @@ type content struct {
 	unloaded   []string // otherwise; they count as no replica, and only show that a broker has run
 
 	// Only withPartitionFiles sets these.
-	withoutTopicID map[string]stake // the partitions that lack partition.metadata, and have something to lose
-	allClosed      bool             // it records a clean shutdown, and no partition needs a repair
+	withoutTopicID map[string]unidentified // the partitions that lack partition.metadata, and have something to lose
+	withoutSegment map[string]bool         // the partitions that have no segment
+	allClosed      bool                    // it records a clean shutdown, and no partition needs a repair
 
 	held           evidence.Value[offsetCheckpoint] // highWatermarksName
 	recoveryPoints evidence.Value[offsetCheckpoint] // recoveryPointsName
@@ -183,12 +184,12 @@ func (d directories) lacksDisk(ids []uuid.UUID) bool {
 	return len(absent) > d.failedDisks()
 }
 
-// partitions returns the names of the partitions that log.dirs is known to have, and that Kafka would keep.
+// partitions returns the names of the partitions that log.dirs is known to have, and that Kafka would not start empty.
 func (d directories) partitions() map[string]bool {
 	kept := map[string]bool{}
 	for _, c := range d.contents {
 		for _, name := range c.partitions { // what cannot be seen does not count as kept
-			if !d.hasLostTopicID(c, name) {
+			if !d.hasLostTopicID(c, name) && !d.hasLostSegments(c, name) {
 				kept[name] = true
 			}
 		}

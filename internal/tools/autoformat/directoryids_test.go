@@ -71,10 +71,12 @@ func TestDiskOfAnotherBroker(t *testing.T) {
 		{"drained", func(*usedBroker) {}, warns},
 		{"drained a moment ago", func(b *usedBroker) { b.mkdir(marked + "-delete") }, warns},
 		{"with a stray partition", func(b *usedBroker) { b.mkdir(marked + "-stray") }, warns},
-		{"beside a disk with a partition that is newer than the log", func(b *usedBroker) { b.mkdir("d1/new-0") }, warns},
+		{"beside a disk with a partition that is newer than the log", func(b *usedBroker) {
+			b.createPartition("d1/new-0")
+		}, warns},
 		{"with a partition of both brokers", func(b *usedBroker) { b.move("b-0", "d1", "d2") }, warns},
-		{"with a partition of its owner", func(b *usedBroker) { b.mkdir("d2/c-0") }, refuses("c-0")},
-		{"with an unknown partition", func(b *usedBroker) { b.mkdir("d2/new-0") }, refuses("new-0")},
+		{"with a partition of its owner", func(b *usedBroker) { b.createPartition("d2/c-0") }, refuses("c-0")},
+		{"with an unknown partition", func(b *usedBroker) { b.createPartition("d2/new-0") }, refuses("new-0")},
 		{"replaced by an empty directory", func(b *usedBroker) { b.remove("d2") }, `nothing$`},
 	} {
 		runOnFakeTime(t, c.name, func(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 // notChecks are the functions that look like a check to the test, but only word or serve a check of the list.
 var notChecks = []string{
 	"Check", "Refuse", "RefuseNewCluster", "checkProbe", "explain", "failed", "findUnmounted", "ignoreJar", "judge",
-	"mustStopFirst", "tooNew", "unreadable", "warnOfDefaults", "warnOfDirectoryID",
+	"lockForTopicIDs", "mustStopFirst", "readCluster", "tooNew", "unreadable", "warnOfDefaults", "warnOfDirectoryID",
 }
 
 var (

@@ -15,8 +15,13 @@ const maxDeclared = 2000
 
 // fixEndangered returns the ways out for a fenced broker that could lead these replicas, which it has lost.
 func (n *joiningNode) fixEndangered(view clusterView, endangered []replica) string {
-	return "check that the disk is mounted. If it is lost, follow the steps that this command prints before you start " +
-		"another broker:\n" + n.planCommand(view.image, endangered) +
+	segments := n.dirs.findSegmentLoss(endangered)
+	fix := segments.advice()
+	if !segments.explainsAll() {
+		fix += "check that the disk is mounted. If it is lost, "
+	}
+	return fix + "follow the steps that this command prints before you start another broker:\n" +
+		n.planCommand(view.image, endangered) +
 		"\n" + n.fixNoBroker(view, endangered) +
 		"\nonly if no other replica has the data, give up the records of these partitions: " + n.acceptCommand()
 }
@@ -53,10 +58,11 @@ func (n *joiningNode) planCommand(image *metadata.Image, missing []replica) stri
 	return election.Command(election.Connection(image, n.Config.BrokerListener, lost, nil), lost).String()
 }
 
-// declareLost returns the value of --lost-disks. If the broker still has other replicas, it names only the given ones.
+// declareLost returns the value of --lost-disks. It names the whole broker only if nothing of its replicas is left.
 func (n *joiningNode) declareLost(missing []replica) election.Lost {
 	var lost election.Lost
-	if len(n.dirs.partitions()) == 0 && n.dirs.failedDisks() == 0 {
+	keepsDisk := len(n.dirs.findSegmentLoss(missing).paths) > 0
+	if len(n.dirs.partitions()) == 0 && n.dirs.failedDisks() == 0 && !keepsDisk {
 		lost.AddBrokers(n.Config.NodeID)
 		return lost
 	}

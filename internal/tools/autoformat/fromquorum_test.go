@@ -44,7 +44,7 @@ func TestClusterIDFromQuorum(t *testing.T) {
 		{"a lost address", func(m *machine, _ *fakeLeader) {
 			m.set("process.roles=broker", "listeners=PLAINTEXT://n1:9092", voterTwice)
 		}, "error.*does not count"},
-		{"partitions", func(m *machine, _ *fakeLeader) { m.mkdir("d1/a-0") }, "error.*names their cluster"},
+		{"partitions", func(m *machine, _ *fakeLeader) { m.createPartition("d1/a-0") }, "error.*names their cluster"},
 		{"no controller", func(m *machine, _ *fakeLeader) { clear(m.peers) }, "error\ncannot get the cluster id"},
 		{"the request for the level fails", func(_ *machine, l *fakeLeader) {
 			l.refuse(kmsg.ApiVersions, 1, kerr.UnknownServerError)

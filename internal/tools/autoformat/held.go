@@ -93,6 +93,11 @@ func (d directories) hasHeld(replicas []replica) evidence.Fact {
 	return result
 }
 
+// unlisted returns those replicas that no usable data directory is known to have had.
+func (d directories) unlisted(replicas []replica) []replica {
+	return slices.DeleteFunc(slices.Clone(replicas), func(r replica) bool { return d.hasHeld([]replica{r}).IsYes() })
+}
+
 // listsRecordsOf reports whether any directory is known to list a partition with a high watermark above 0. After a copy
 // by hand, that is not the directory which has the partition.
 func (d directories) listsRecordsOf(partition string) bool {

@@ -135,7 +135,7 @@ func TestLeaderAdmitsAnEmptyNode(t *testing.T) {
 			other.clusterID = otherCluster
 			m.startPeer("other:9093", other.respond)
 		}, noResponse + otherCluster},
-		{"partitions of an unknown cluster", func(m *machine, _ *fakeLeader) { m.mkdir("d1/a-0") },
+		{"partitions of an unknown cluster", func(m *machine, _ *fakeLeader) { m.createPartition("d1/a-0") },
 			"error.*no meta.properties that names their cluster"},
 		{"the topics are still in ZooKeeper", func(m *machine, l *fakeLeader) {
 			const preMigration = 2

@@ -120,7 +120,9 @@ func (n *node) warnOfLayout(view metadata.BrokerView) {
 			"outdated copies, and all replicas can lose the newer records. In that case, if the broker has not started "+
 			"yet, go back to the disk and the log.dirs that it has used last. If it has started, each disk may have "+
 			"records that the other lacks: stop the service, and back up these partitions from both disks before you "+
-			"change anything. If the cause is harmless, and a partition %s",
+			"change anything. If the old disk was failing, keep the originals, and save the other replicas before the "+
+			"start, because one corrupt record can make all replicas lose the later ones. If the cause is harmless, and a "+
+			"partition %s",
 			id, abbreviate(unchecked), restart)
 	case len(moved) > 0:
 		n.warn("replicas of broker %d have a new directory id: %s. If one of these partitions %s",
@@ -147,6 +149,9 @@ func (d directories) lacksUnexplainedDisk(view metadata.BrokerView, lost []repli
 	moved := d.movedReplicas(view)
 	if len(d.In(metaprops.Formatted)) == 0 && len(moved) == 0 { // an old registration has no directory ids
 		return true
+	}
+	if lacksDirectoryIDs(view) { // only the lists of the other directories show that the empty one is not new
+		return len(d.dataDirs(metaprops.Empty)) > 0 && len(d.unlisted(lost)) > 0
 	}
 	explained := map[uuid.UUID]bool{d.metadataID(): true}
 	for _, r := range moved {

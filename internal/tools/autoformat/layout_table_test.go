@@ -116,7 +116,7 @@ func (n *relaidNode) createPartitions() []record.Record {
 		topic := "of" + dir
 		records = append(records, &record.Topic{Name: topic, TopicID: p.TopicID}, p)
 		n.partitionIn[topic+"-0"] = dir
-		n.mkdir(dir + "/" + topic + "-0")
+		n.createPartition(dir + "/" + topic + "-0")
 		n.write(dir+"/"+highWatermarksName, "0\n1\n"+topic+" 0 7\n")
 	}
 	return records

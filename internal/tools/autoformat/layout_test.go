@@ -37,8 +37,11 @@ func TestOnlyAMisplacedReplicaIsToBeMoved(t *testing.T) {
 		{"left behind", func(*usedBroker) {}, outside + `undo the change[^\n]*\nor ` + move},
 		{"the only replica", func(b *usedBroker) { b.assign("a", b.ids[0], 1) }, outside},
 		{"not yet reported", func(b *usedBroker) { b.assign("a", metadata.UnassignedDirectory, 1) }, outside},
-		{"beside a leftover, with which Kafka would stop", func(b *usedBroker) { b.mkdir("d1/b-0") }, outside + move},
-		{"copied", func(b *usedBroker) { b.mkdir("d2/a-0") }, `nothing\n[^\n]*new directory id: a-0\. If one.*once more$`},
+		{"beside a leftover, with which Kafka would stop", func(b *usedBroker) {
+			b.createPartition("d1/b-0")
+		}, outside + move},
+		{"copied", func(b *usedBroker) { b.createPartition("d2/a-0") },
+			`nothing\n[^\n]*new directory id: a-0\. If one.*once more$`},
 		{"copied in part", func(b *usedBroker) {
 			b.write("d1/a-0/0.log", "records")
 			b.write("d2/a-0/0.log", "rec")
@@ -51,7 +54,7 @@ func TestOnlyAMisplacedReplicaIsToBeMoved(t *testing.T) {
 			b.register(b.ids[1])
 			b.assign("a", b.ids[1], 1, 2)
 			b.write("d1/a-0/0.log", "expired records")
-			b.mkdir("d2/a-0")
+			b.createPartition("d2/a-0")
 		}, `nothing$`},
 		{"leftover of a replica that another broker has taken", func(b *usedBroker) {
 			b.assign("a", b.ids[0], 2)

@@ -44,7 +44,7 @@ func newUsedBroker(t *testing.T, roles string) *usedBroker {
 	b.register(b.ids...)
 	for i, topic := range []string{"a", "b"} {
 		b.assign(topic, b.ids[i], 1, 2)
-		b.mkdir(fmt.Sprintf("d%d/%s-0", i+1, topic))
+		b.createPartition(fmt.Sprintf("d%d/%s-0", i+1, topic))
 		b.write(fmt.Sprintf("d%d/%s", i+1, highWatermarksName), "0\n1\n"+topic+" 0 7\n")
 	}
 	return b
@@ -106,7 +106,7 @@ func (b *usedBroker) upgradeKafka() {
 		segment = record.AppendBatch(segment, header, record.Entry{Value: value})
 	}
 	b.write(logName+"/00000000000000000100.log", string(segment))
-	b.mkdir("d2/c-0")
+	b.createPartition("d2/c-0")
 }
 
 func (b *usedBroker) dropD2() { b.set("log.dirs=$/d1") }
@@ -158,7 +158,7 @@ func TestBrokerAsksTheLeaderUnlessItHasItsReplicas(t *testing.T) {
 		{"power failure before a directory is chosen", func(b *usedBroker) {
 			b.assign("new", metadata.UnassignedDirectory, 1, 2)
 		}, passes},
-		{"power failure before the log has a topic", func(b *usedBroker) { b.mkdir("d1/new-0") }, passes},
+		{"power failure before the log has a topic", func(b *usedBroker) { b.createPartition("d1/new-0") }, passes},
 		{"only replica on a dropped disk", func(b *usedBroker) {
 			b.assign("b", b.ids[1], 1)
 			b.dropD2()
@@ -219,7 +219,7 @@ func TestBrokerAsksTheLeaderUnlessItHasItsReplicas(t *testing.T) {
 		{"metadata.log.dir dropped", func(b *usedBroker) { b.set("metadata.log.dir=$/d1") }, unknown},
 		{"stale log beside a dropped disk", func(b *usedBroker) {
 			b.drainD2()
-			b.mkdir("d1/new-0")
+			b.createPartition("d1/new-0")
 			b.dropD2()
 		}, unknown + "its metadata log does not know its partition new-0"},
 		{"log that is hardly fetched again", func(b *usedBroker) {

@@ -93,6 +93,9 @@ func (m *machine) write(name, text string) {
 	must(m.t, os.WriteFile(m.path(name), []byte(text), 0o666))
 }
 
+// createPartition leaves a partition as Kafka creates it: with an empty segment.
+func (m *machine) createPartition(name string) { m.write(name+"/00000000000000000000.log", "") }
+
 func (m *machine) remove(names ...string) {
 	for _, name := range names {
 		must(m.t, os.RemoveAll(m.path(name)))

@@ -43,6 +43,7 @@ func TestCopyIsComparedByItsSegments(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := newUsedBroker(t, "broker")
+			b.remove("d1/a-0")
 			b.writeSegments("d1/a-0", original)
 			b.writeSegments("d2/a-0", c.copied)
 			b.write("d2/a-0/partition.metadata", "") // it must not pass for a newer segment

@@ -1,7 +1,6 @@
 package autoformat
 
 import (
-	"errors"
 	"io/fs"
 	"maps"
 	"slices"
@@ -33,9 +32,16 @@ const (
 	recordsAtStake
 )
 
-// partitionFiles is what the files of a partition show.
+// unidentified is what is left of a partition that lacks partition.metadata.
+type unidentified struct {
+	atStake stake
+	start   logStart
+}
+
+// partitionFiles is what the files of a partition show. The zero value is that of a healthy one.
 type partitionFiles struct {
-	atStake         stake
+	withoutTopicID  unidentified
+	lacksSegment    bool
 	unclosedSegment string // see unclosedSegment
 }
 
@@ -61,10 +67,14 @@ func (d directories) readPartitionsIn(dir metaprops.Dir) content {
 		read = readAfterCrash
 		names = slices.DeleteFunc(names, func(name string) bool { return !d.listsRecordsOf(name) })
 	}
-	c.withoutTopicID = map[string]stake{}
+	c.withoutTopicID = map[string]unidentified{}
+	c.withoutSegment = map[string]bool{}
 	for i, files := range readPartitions(dir.Path, names, read) {
-		if files.atStake != nothingAtStake {
-			c.withoutTopicID[names[i]] = files.atStake
+		if files.withoutTopicID.atStake != nothingAtStake {
+			c.withoutTopicID[names[i]] = files.withoutTopicID
+		}
+		if files.lacksSegment {
+			c.withoutSegment[names[i]] = true
 		}
 		if files.unclosedSegment != "" {
 			c.allClosed = false
@@ -88,28 +98,39 @@ func readPartitions(dir string, names []string, read func(dir, partition string)
 	return files
 }
 
-// readAfterCleanShutdown needs the listing of a partition for the repair, and the listing shows partition.metadata too.
-// A partition that cannot be listed shows nothing, because Kafka then takes the disk offline.
+// readAfterCleanShutdown needs the whole listing of a partition, because the repair is for its newest segment.
 func readAfterCleanShutdown(dir, partition string) partitionFiles {
-	entries, err := disk.OS.ReadDir(partition)
-	if err != nil {
-		return partitionFiles{}
-	}
-	files := partitionFiles{unclosedSegment: unclosedSegment(dir, partition, entries)}
-	if !slices.ContainsFunc(entries, named(raftlog.PartitionMetadataName)) {
-		files.atStake = stakeOf(partition, entries)
-	}
+	files, entries := listPartition(partition)
+	files.unclosedSegment = unclosedSegment(dir, partition, entries)
 	return files
 }
 
-// readAfterCrash lists no healthy partition. Kafka recovers its indexes by itself.
+// readAfterCrash stops as soon as a partition has shown its id and a segment. Kafka recovers its indexes by itself.
 func readAfterCrash(_, partition string) partitionFiles {
-	_, err := disk.OS.Stat(disk.Join(partition, raftlog.PartitionMetadataName))
-	if !errors.Is(err, fs.ErrNotExist) {
-		return partitionFiles{}
+	var hasTopicID, hasSegment bool
+	for name := range disk.Names(partition) {
+		hasTopicID = hasTopicID || name == raftlog.PartitionMetadataName
+		hasSegment = hasSegment || isSegment(name)
+		if hasTopicID && hasSegment {
+			return partitionFiles{}
+		}
 	}
-	entries, _ := disk.OS.ReadDir(partition)
-	return partitionFiles{atStake: stakeOf(partition, entries)}
+	files, _ := listPartition(partition)
+	return files
+}
+
+// listPartition shows nothing of a partition that cannot be listed, because Kafka then takes the disk offline.
+func listPartition(partition string) (partitionFiles, []fs.DirEntry) {
+	entries, err := disk.OS.ReadDir(partition)
+	if err != nil {
+		return partitionFiles{}, nil
+	}
+	hasSegment := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return isSegment(e.Name()) })
+	files := partitionFiles{lacksSegment: !hasSegment}
+	if !slices.ContainsFunc(entries, named(raftlog.PartitionMetadataName)) {
+		files.withoutTopicID = unidentified{atStake: stakeOf(partition, entries), start: readLogStart(partition, entries)}
+	}
+	return files, entries
 }
 
 // stakeOf judges a partition without partition.metadata. Kafka writes that file in the background after it has created
@@ -118,9 +139,9 @@ func readAfterCrash(_, partition string) partitionFiles {
 func stakeOf(partition string, entries []fs.DirEntry) stake {
 	atStake := nothingAtStake
 	for _, entry := range entries {
-		baseOffset, isSegment := strings.CutSuffix(entry.Name(), ".log")
+		baseOffset, isLog := strings.CutSuffix(entry.Name(), ".log")
 		switch {
-		case !isSegment:
+		case !isLog:
 		case sizeOf(disk.Join(partition, entry.Name())) > 0:
 			return recordsAtStake
 		case strings.TrimLeft(baseOffset, "0") != "":

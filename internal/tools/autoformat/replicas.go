@@ -73,30 +73,42 @@ func (n *joiningNode) isEndangered(image *metadata.Image, r replica) bool {
 
 // judgeReplicas returns what a broker must wait for, or nil.
 func (n *joiningNode) judgeReplicas(view clusterView) *problem.Problem {
-	id := n.Config.NodeID
-	if p := n.judgeSalvage(view.image); p != nil {
-		return p
-	}
+	salvage := n.judgeSalvage(view.image)
 	endangered := n.endangeredReplicas(view.image)
-	if endangered == nil {
+	oldSession := n.judgeOldSession(view, endangered)
+	switch {
+	case oldSession != nil && n.WriteTopicIDs: // the salvage could offer the option that this run already has
+		return oldSession
+	case salvage != nil:
+		return salvage
+	case oldSession != nil:
+		return oldSession
+	case endangered == nil:
 		return nil
 	}
-	if b := view.image.Broker(id); b != nil && !b.Fenced {
-		fix := "if that takes longer than broker.session.timeout.ms, check that the quorum commits: " +
-			n.controllerAt(view.leader).Kstorage("status").String()
-		if !view.idInUse.IsNo() {
-			fix += fmt.Sprintf("\nif it does, another broker has node.id %d", id)
-		}
-		return &problem.Problem{
-			What:  fmt.Sprintf("the old session of broker %d to expire", id),
-			Where: "the controller still counts its lost replicas as in sync: " + abbreviate(endangered),
-			Fix:   fix,
-		}
-	}
 	return &problem.Problem{
-		What:  fmt.Sprintf("other leaders: the empty broker %d could lead partitions and truncate their other replicas", id),
+		What: fmt.Sprintf("other leaders: the empty broker %d could lead partitions and truncate their other replicas",
+			n.Config.NodeID),
 		Where: abbreviate(endangered),
 		Fix:   n.doubtAbout(view.image, endangered) + n.fixEndangered(view, endangered),
+	}
+}
+
+// judgeOldSession returns an obstacle if a broker with endangered replicas is not fenced yet.
+func (n *joiningNode) judgeOldSession(view clusterView, endangered []replica) *problem.Problem {
+	id := n.Config.NodeID
+	if b := view.image.Broker(id); endangered == nil || b == nil || b.Fenced {
+		return nil
+	}
+	fix := "if that takes longer than broker.session.timeout.ms, check that the quorum commits: " +
+		n.controllerAt(view.leader).Kstorage("status").String()
+	if !view.idInUse.IsNo() {
+		fix += fmt.Sprintf("\nif it does, another broker has node.id %d", id)
+	}
+	return &problem.Problem{
+		What:  fmt.Sprintf("the old session of broker %d to expire", id),
+		Where: "the controller still counts its lost replicas as in sync: " + abbreviate(endangered),
+		Fix:   fix,
 	}
 }
 

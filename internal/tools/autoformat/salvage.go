@@ -20,7 +20,7 @@ type salvage struct {
 	// The empty data directories, if the records are on a missing disk. The operator may have to give those records up.
 	mountPoints []string
 
-	canWriteTopicIDs bool // the node's own command is the way out, in place of fix
+	writable []replica // if there are any, --write-topic-ids is the way out for them, in place of fix
 }
 
 const restartWaitingRun = "a run that waits does not notice these changes, so restart it"
@@ -44,7 +44,7 @@ func (d directories) findSalvage(view metadata.BrokerView, isEndangered func(rep
 			where: "Kafka would rename these to -stray, because they lack partition.metadata: " + abbreviate(atRisk),
 			fix:   fixUnknownTopic,
 
-			canWriteTopicIDs: len(d.withKnownTopic(atRisk)) > 0,
+			writable: d.withKnownTopic(atRisk),
 		}
 	}
 	// --accept-lost-replicas covers all replicas, so it must not be offered here while it could truncate another broker.
@@ -64,8 +64,8 @@ func (d directories) findSalvage(view metadata.BrokerView, isEndangered func(rep
 
 // fixSalvage returns the ways out that need no leader.
 func (n *node) fixSalvage(s *salvage) string {
-	if s.canWriteTopicIDs {
-		return n.fixTopicIDs()
+	if len(s.writable) > 0 {
+		return n.fixTopicIDs(s.writable)
 	}
 	if s.mountPoints == nil {
 		return s.fix
@@ -112,6 +112,9 @@ func (d directories) onlyReplicasOfUnmountedDisk(view metadata.BrokerView) []rep
 	lost := d.lostReplicas(view)
 	if !d.lacksUnexplainedDisk(view, lost) {
 		return nil
+	}
+	if lacksDirectoryIDs(view) {
+		return d.unlisted(onlyReplicasAmong(lost))
 	}
 	return onlyReplicasAmong(lost)
 }

@@ -150,7 +150,7 @@ func TestUnmountedDiskOfTheOnlyController(t *testing.T) {
 		b.remove("d2")
 		b.expect(b.options(), `error\nbroker 1 has lost replicas.*the newest records: c-0\n`)
 
-		b.mkdir("d2/c-0")
+		b.createPartition("d2/c-0")
 		b.expect(b.options(), `error\nbroker 1 lacks the disk with the only replicas of b-0.*--accept-lost-replicas`)
 		accepting := b.options()
 		accepting.AcceptLostReplicas = true
@@ -169,6 +169,47 @@ func TestStartAfterTheAcceptedLossOfAFailedDisk(t *testing.T) {
 		b.expect(accepting, `nothing\n.*only replica of b-0.*starts because of --accept-lost-replicas`)
 		b.expect(b.options(), `nothing\n.*only replica of b-0[^\n]*$`)
 	})
+}
+
+// Below metadata.version 3.7-IV2, a registration has no directory ids.
+func TestOnlyReplicaOnAnUnmountedDiskWithoutDirectoryIDs(t *testing.T) {
+	const waits = `error.*d2 is not formatted, and a missing disk has the only replica of b-0\n.* is mounted`
+	addD3 := func(b *usedBroker) { b.set("log.dirs=$/d1,$/d2,$/d3") }
+	for _, c := range []struct {
+		name     string
+		accident func(*usedBroker)
+		want     string
+	}{
+		{"a disk is not mounted", func(b *usedBroker) { b.remove("d2") }, waits},
+		{"and a partition of the other one was deleted", func(b *usedBroker) { b.remove("d2", "d1/a-0") }, waits},
+
+		{"an added disk", addD3, "nothing$"},
+		{"an added disk beside a deleted partition", func(b *usedBroker) {
+			addD3(b)
+			b.remove("d1/a-0")
+		}, "nothing\nbroker 1 has lost the only replica of a-0[^\n]*$"},
+		{"moved partitions", func(b *usedBroker) {
+			b.move("b-0", "d2", "d1")
+			b.remove("d2")
+		}, "nothing$"},
+		{"a disk is taken out of log.dirs", (*usedBroker).dropD2, "nothing$"},
+		{"the start after an accepted loss", func(b *usedBroker) {
+			b.remove("d2")
+			o := b.online()
+			o.AcceptLostReplicas = true
+			b.expect(o, "nothing\n.*another disk, which had the only replica of b-0")
+		}, "nothing\nbroker 1 has lost the only replica of b-0[^\n]*$"},
+	} {
+		runOnFakeTime(t, c.name, func(t *testing.T) {
+			b := newBrokerWithOnlyReplicas(t, "broker")
+			b.assign("a", uuid.Nil, 1)
+			b.assign("b", uuid.Nil, 1)
+			b.register()
+			b.startOwnLeader()
+			c.accident(b)
+			b.expect(b.online(), c.want)
+		})
+	}
 }
 
 // countingDisk notes each read in the partition d1/a-0.
@@ -217,7 +258,7 @@ func TestReadsOfAHealthyPartition(t *testing.T) {
 	}
 	expectReads("ReadDir a-0", "Open a-0.timeindex", "Stat a-0.timeindex") // the repair needs all three
 	b.crash()
-	expectReads("Stat a-0/partition.metadata")
+	expectReads() // only disk.Names, which stops early
 }
 
 func TestPartitionThatArrivesDuringAWaitIsRepaired(t *testing.T) {

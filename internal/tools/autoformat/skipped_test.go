@@ -118,7 +118,7 @@ func TestFormattedBrokerUnderANewerKafka(t *testing.T) {
 		}, `error.*it lacks b-0` + upgrade},
 		{"field of a partition, deleted replica after a failed start", newerChange, func(b *usedBroker) {
 			b.remove("d2/b-0")
-			b.mkdir("d2/c-0")
+			b.createPartition("d2/c-0")
 			l := timeline{usedBroker: b}
 			l.writeAt(9, "d2/"+highWatermarksName, "0\n2\nb 0 7\nc 0 7\n")
 			l.failToStart(10)

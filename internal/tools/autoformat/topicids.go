@@ -1,6 +1,8 @@
 package autoformat
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -24,16 +26,16 @@ import (
 // hasLostTopicID reports whether a partition of a directory has had its partition.metadata, and lacks it. A power
 // failure may take that file from a new partition, but only before a checkpoint lists its records.
 func (d directories) hasLostTopicID(c content, partition string) bool {
-	return c.withoutTopicID[partition] != nothingAtStake && d.listsRecordsOf(partition)
+	return c.withoutTopicID[partition].atStake != nothingAtStake && d.listsRecordsOf(partition)
 }
 
 // stakesWithoutTopicID returns the partitions for which hasLostTopicID holds in any directory, by their names.
 func (d directories) stakesWithoutTopicID() map[string]stake {
 	stakes := map[string]stake{}
 	for _, c := range d.contents {
-		for name, atStake := range c.withoutTopicID {
+		for name, left := range c.withoutTopicID {
 			if d.hasLostTopicID(c, name) {
-				stakes[name] = max(stakes[name], atStake)
+				stakes[name] = max(stakes[name], left.atStake)
 			}
 		}
 	}
@@ -70,7 +72,7 @@ func (r replica) isTrustedOn(broker int32) bool {
 // with a topic that was created while that broker was down.
 func (d directories) withKnownTopic(replicas []replica) []replica {
 	return slices.DeleteFunc(slices.Clone(replicas), func(r replica) bool {
-		return !d.inOwnLog[r.name()] && !r.isTrustedOn(d.nodeID)
+		return d.ownTopicIDs[r.name()] == uuid.Nil && !r.isTrustedOn(d.nodeID)
 	})
 }
 
@@ -94,39 +96,84 @@ func (d directories) withTopicIDsOf(replicas []replica) directories {
 	return d
 }
 
-// fixTopicIDs prints no id and no path, so its command stays right however late it is pasted.
-func (n *node) fixTopicIDs() string {
-	return "if an interrupted copy is the cause, copy the partition again, because it may also lack records\n" +
-		"otherwise write the missing files: " + n.command().With("--write-topic-ids").String() + "\n" + restartWaitingRun
+// startIntactBroker comes before the ways out that make Kafka trust a replica. While no broker leads, nothing shows
+// that another one has the records that this replica has lost.
+const startIntactBroker = "if these partitions are intact on a broker that has stopped later, start that broker first"
+
+// fixTopicIDs is for replicas that are withKnownTopic. Its command has no id and no path, so it stays right however
+// late it is pasted.
+func (n *node) fixTopicIDs(replicas []replica) string {
+	fix := "if an interrupted copy is the cause, copy these partitions again, because they may also lack records: " +
+		abbreviate(replicas) + "\n"
+	if slices.ContainsFunc(replicas, hasOthers) {
+		fix += startIntactBroker + "\n"
+	}
+	return fix + "otherwise write the missing files: " + n.command().With("--write-topic-ids").String() + "\n" +
+		restartWaitingRun
 }
 
-// writeOwnTopicIDs writes the ids that the broker's own log has. If a topic was deleted and created again since the
-// broker has stopped, its partition gets the old id, and Kafka rightly gives it up.
-func (n *formattedNode) writeOwnTopicIDs(log ownLog) error {
-	view, known := log.view.Get()
+// writeOwnTopicIDs writes the ids that the broker's own log has. It needs no leader, but asks one if a replica may have
+// lost more than its id.
+func (n *formattedNode) writeOwnTopicIDs(ctx context.Context, log ownLog) error {
+	own, known := log.view.Get()
 	if !n.WriteTopicIDs || !known || log.skipped.Partitions {
 		return nil
 	}
-	return n.writeTopicIDs(view, n.dirs.replicasWithoutTopicID(view))
+	replicas := n.dirs.replicasWithoutTopicID(own)
+	// A log with skipped replicas would keep the broker waiting for any replica that is left to Kafka.
+	if log.skipped.Replicas || !slices.ContainsFunc(replicas, n.dirs.mayLackRecords) {
+		return n.writeTopicIDs(own, replicas)
+	}
+	if err := n.refuseRunningBroker(replicas); err != nil {
+		return err
+	}
+	leaders, known := n.askWhoLeads(ctx)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if !known {
+		return n.writeTopicIDs(own, replicas)
+	}
+	mayWait := !n.AcceptLostReplicas && !n.wasAccepted(log)
+	return n.writeTopicIDsUnlessLed(leaders, mayWait)
 }
 
-// writeLeadersTopicIDs serves a broker whose own log does not have the ids.
+// writeLeadersTopicIDs serves a broker whose own log does not have the ids, or that waits for its old session to end.
 func (n *joiningNode) writeLeadersTopicIDs(cluster clusterView) error {
 	if !n.WriteTopicIDs || cluster.skipped.Replicas {
 		return nil
 	}
-	view := cluster.image.ViewOf(n.Config.NodeID)
-	return n.writeTopicIDs(view, n.dirs.withKnownTopic(n.dirs.replicasWithoutTopicID(view)))
+	return n.writeTopicIDsUnlessLed(cluster.image.ViewOf(n.Config.NodeID), !n.AcceptLostReplicas)
+}
+
+// writeTopicIDsUnlessLed takes the view of the quorum's leader. mayWait is that of isLeftToKafka.
+func (n *node) writeTopicIDsUnlessLed(view metadata.BrokerView, mayWait bool) error {
+	var written []replica
+	n.leftToKafka = nil
+	for _, r := range n.dirs.withKnownTopic(n.dirs.replicasWithoutTopicID(view)) {
+		if n.dirs.isLeftToKafka(r, view, mayWait) {
+			n.leftToKafka = append(n.leftToKafka, r)
+		} else {
+			written = append(written, r)
+		}
+	}
+	return n.writeTopicIDs(view, written)
 }
 
 // writeTopicIDs gives these replicas their ids. If two directories have a copy without the id, both get it, because the
 // names do not show which one is complete. Kafka then refuses to start, as it would have before the loss.
+//
+// The id in the broker's own log comes first. If a topic was deleted and created again since the broker has stopped,
+// its partition then gets the old id, and Kafka rightly gives it up.
 func (n *node) writeTopicIDs(view metadata.BrokerView, replicas []replica) error {
+	if err := n.dirs.refuseLostEpochs(view, replicas); err != nil {
+		return err
+	}
 	for _, dir := range n.dirs.Dirs {
 		ids := map[string]uuid.UUID{}
 		for _, r := range replicas {
 			if n.dirs.hasLostTopicID(n.dirs.contents[dir.Path], r.name()) {
-				ids[r.name()] = view.TopicID(r.topic)
+				ids[r.name()] = cmp.Or(n.dirs.ownTopicIDs[r.name()], view.TopicID(r.topic))
 			}
 		}
 		if err := n.writeTopicIDsIn(dir.Path, ids); err != nil {
@@ -137,19 +184,44 @@ func (n *node) writeTopicIDs(view metadata.BrokerView, replicas []replica) error
 	return nil
 }
 
+// refuseRunningBroker keeps the run from waiting for the end of a session that is still in use.
+func (n *node) refuseRunningBroker(replicas []replica) error {
+	for _, dir := range n.dirs.Dirs {
+		lacksID := func(r replica) bool { return n.dirs.hasLostTopicID(n.dirs.contents[dir.Path], r.name()) }
+		if !slices.ContainsFunc(replicas, lacksID) {
+			continue
+		}
+		release, err := lockForTopicIDs(dir.Path)
+		if err != nil {
+			return err
+		}
+		release()
+	}
+	return nil
+}
+
+// lockForTopicIDs locks a log directory. A running broker may replace a partition at any time, and another run would
+// use the same temporary files.
+func lockForTopicIDs(dir string) (release func(), err error) {
+	release, failed := logdir.Lock(disk.OS, dir)
+	if failed != nil {
+		return nil, &problem.Problem{
+			What:  "cannot write the topic ids in " + dir,
+			Where: failed.Error(),
+			Fix:   "stop the broker, and run the command again as its user",
+		}
+	}
+	return release, nil
+}
+
 // writeTopicIDsIn takes the ids by the names of the partitions. A dry run only finds out whether it could write them.
 func (n *node) writeTopicIDsIn(dir string, ids map[string]uuid.UUID) error {
 	if len(ids) == 0 { // a lock could stop a server that starts at this moment
 		return nil
 	}
-	// A running broker may replace a partition at any time, and another run would use the same temporary files.
-	release, failed := logdir.Lock(disk.OS, dir)
-	if failed != nil {
-		return &problem.Problem{
-			What:  "cannot write the topic ids in " + dir,
-			Where: failed.Error(),
-			Fix:   "stop the broker, and run the command again as its user",
-		}
+	release, err := lockForTopicIDs(dir)
+	if err != nil {
+		return err
 	}
 	defer release()
 	for _, name := range slices.Sorted(maps.Keys(ids)) {
@@ -196,4 +268,14 @@ func (n *node) topicIDChange() string {
 		verb = "Would write"
 	}
 	return fmt.Sprintf("%s the partition.metadata of %s.", verb, problem.Abbreviate(n.gotTopicIDs, shown))
+}
+
+// leftToKafkaNote returns a sentence on the replicas that have passed without their ids, or "".
+func (n *node) leftToKafkaNote() string {
+	if len(n.leftToKafka) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("These partitions get no partition.metadata, because they may lack old records, and another "+
+		"broker leads them: %s. Kafka fetches them again. Their copies that end in -stray need space until you delete them.",
+		abbreviate(n.leftToKafka))
 }

@@ -26,7 +26,8 @@ const (
 
 	// The way out is the end of a text, apart from the advice on the timeout.
 	waitsForIDOfB = `error.*the replicas of broker 1, [^\n]* lack partition.metadata: b-0\n` + wayToIDs
-	wayToIDs      = `if an interrupted copy [^\n]*\n[^\n]*: kstorage format --auto --config F --write-topic-ids\n` +
+	wayToIDs      = `if an interrupted copy [^\n]*b-0\n(if these partitions are intact [^\n]*\n)?` +
+		`otherwise write the missing files: kstorage format --auto --config F --write-topic-ids\n` +
 		`a run that waits [^\n]*(\nto wait longer[^\n]*)?$`
 )
 
@@ -153,11 +154,9 @@ func TestPartitionWithoutItsTopicIDPasses(t *testing.T) {
 		"a new follower has skipped ahead":               skippedAhead(2),
 		"the same, and then the leader has stopped":      skippedAhead(metadata.NoLeader),
 		"the topic was created again before a power cut": func(b *usedBroker) { b.leaveEmptySegment(0) },
-		"a directory without segments": func(b *usedBroker) {
-			b.remove("d2/b-0")
-			b.write("d2/b-0/00000000000000000007.snapshot", "producers")
+		"listed at offset 0": func(b *usedBroker) {
+			b.write("d2/"+highWatermarksName, "0\n1\nb 0 0\n")
 		},
-		"listed at offset 0":                    func(b *usedBroker) { b.write("d2/"+highWatermarksName, "0\n1\nb 0 0\n") },
 		"not listed yet":                        func(b *usedBroker) { b.write("d2/"+highWatermarksName, "") },
 		"another disk has the original":         func(b *usedBroker) { b.writePartition("d1/b-0", closedIndex) },
 		"the broker no longer has that replica": func(b *usedBroker) { b.assign("b", b.ids[1], 2) },

@@ -32,7 +32,7 @@ func TestBrokerWithoutID(t *testing.T) {
 		{"Kafka", "4.4", func(m *machine) { m.server = baselineRelease }, "joined", getsID},
 		{"Kafka is too old", "4.4", func(m *machine) { m.server = releaseOf(m.t, "4.0") }, "error.*too new",
 			"error.*too new"},
-		{"partitions", "4.4", func(m *machine) { m.mkdir("d1/a-0") }, hasData, hasData},
+		{"partitions", "4.4", func(m *machine) { m.createPartition("d1/a-0") }, hasData, hasData},
 		{"a lost address", "4.4", func(m *machine) { m.set(voterTwice) }, lostAddress, lostAddress},
 		{"no controller", "4.4", func(m *machine) { clear(m.peers) }, waitsFor + "a leader", "error\ncannot get"},
 		{"another cluster is given", "4.4", func(m *machine) { m.clusterID = new(otherCluster) },

@@ -50,7 +50,7 @@ func TestAdviceForRollback(t *testing.T) {
 // runUnderZooKeeper leaves the files of such a broker in d1, with one more line in meta.properties.
 func (m *machine) runUnderZooKeeper(line string) {
 	m.write("d1/meta.properties", "version=0\nbroker.id=1\ncluster.id="+testCluster+"\n"+line)
-	m.mkdir("d1/a-0")
+	m.createPartition("d1/a-0")
 }
 
 // Under KRaft, a broker gives up the partitions that the controllers do not know.

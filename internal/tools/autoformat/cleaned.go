@@ -1,0 +1,114 @@
+package autoformat
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"strconv"
+	"strings"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/raftlog"
+)
+
+// This file guards --write-topic-ids. A job that deletes old files seldom takes only partition.metadata. It also takes
+// old segments and leader-epoch-checkpoint, and Kafka trusts such a replica as soon as it has its id again.
+
+// logStart is what the files of a partition show of its oldest records.
+type logStart struct {
+	isIntact    evidence.Fact // the partition has the records from its first leader epoch on
+	lacksEpochs bool          // leader-epoch-checkpoint does not exist
+}
+
+// readLogStart compares the first segment with the first line of leader-epoch-checkpoint, which Kafka moves forward
+// when it deletes records itself. entries is the sorted listing of the partition.
+func readLogStart(partition string, entries []fs.DirEntry) logStart {
+	text, readErr := disk.OS.ReadFile(disk.Join(partition, raftlog.EpochStartsName))
+	epochs, decodeErr := raftlog.DecodeEpochStarts(text)
+	if readErr != nil || decodeErr != nil || len(epochs) == 0 {
+		return logStart{
+			isIntact:    evidence.Unknown("%s shows no leader epoch", partition),
+			lacksEpochs: errors.Is(readErr, fs.ErrNotExist),
+		}
+	}
+	for _, entry := range entries {
+		name, isLog := strings.CutSuffix(entry.Name(), ".log")
+		if baseOffset, err := strconv.ParseInt(name, 10, 64); isLog && err == nil {
+			return logStart{isIntact: evidence.Is(baseOffset <= int64(epochs[0].Start))}
+		}
+	}
+	return logStart{isIntact: evidence.No()}
+}
+
+// hasCopy reports whether any copy of a replica that has lost partition.metadata has a matching start.
+func (d directories) hasCopy(r replica, matches func(logStart) bool) bool {
+	for _, c := range d.contents {
+		if d.hasLostTopicID(c, r.name()) && matches(c.withoutTopicID[r.name()].start) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayLackRecords reports whether a replica without its id may lack old records that another broker has. Kafka fetches
+// only newer ones, and as the leader, this replica would make the others delete their old records too.
+func (d directories) mayLackRecords(r replica) bool {
+	return hasOthers(r) && d.hasCopy(r, func(s logStart) bool { return !s.isIntact.IsYes() })
+}
+
+// isLeftToKafka reports whether a replica must stay without its id for now, so that Kafka fetches it again. view is the
+// leader's. mayWait is false if the broker starts right after this judgment.
+func (d directories) isLeftToKafka(r replica, view metadata.BrokerView, mayWait bool) bool {
+	if r.Leader == metadata.NoLeader || !d.mayLackRecords(r) {
+		return false
+	}
+	if r.Leader != d.nodeID {
+		return true
+	}
+	// A broker that has crashed still leads until its session expires. Only then does it show who takes over.
+	inOldSession := view.Registration() != nil && !view.Registration().Fenced
+	return inOldSession && mayWait
+}
+
+// askWhoLeads returns the view of the quorum's leader, if one responds now. It never waits for an election, because the
+// quorum may need nodes that have had the same accident.
+func (n *formattedNode) askWhoLeads(ctx context.Context) (view metadata.BrokerView, known bool) {
+	connect, err := n.connector()
+	if err != nil {
+		return metadata.BrokerView{}, false
+	}
+	joining := &joiningNode{node: n.node, connect: connect}
+	for range 2 { // one lost request must not pass for a quorum without a leader
+		if cluster, obstacle := joining.readCluster(ctx); obstacle == nil {
+			return cluster.image.ViewOf(n.Config.NodeID), !cluster.skipped.Replicas
+		}
+	}
+	return metadata.BrokerView{}, false
+}
+
+// refuseLostEpochs refuses to write the id of a tiered partition that lacks its leader epochs. As the leader, the
+// broker would take the remote segments for those of another history, and delete them.
+func (d directories) refuseLostEpochs(view metadata.BrokerView, replicas []replica) error {
+	atRisk := slices.DeleteFunc(slices.Clone(replicas), func(r replica) bool {
+		return !view.IsTiered(r.topic) || !d.hasCopy(r, func(s logStart) bool { return s.lacksEpochs })
+	})
+	if len(atRisk) == 0 {
+		return nil
+	}
+	fix := "copy the leader epochs of each partition's newest remote segment into the partition, as that file\n" +
+		"only if there is no remote segment, or to give them all up, create the file empty\n" +
+		`either file is safe only with the other steps of "If a tiered partition has lost its leader epochs" ` +
+		"in docs/replace-a-disk.md"
+	if slices.ContainsFunc(atRisk, hasOthers) {
+		fix = startIntactBroker + "\notherwise " + fix
+	}
+	return &problem.Problem{
+		What:  "cannot write the topic ids, because Kafka could then lose the records in remote storage",
+		Where: "these tiered partitions also lack " + raftlog.EpochStartsName + ": " + abbreviate(atRisk),
+		Fix:   fix,
+	}
+}
