@@ -65,29 +65,29 @@ func TestAutoTieredPartitionWithoutEpochs(t *testing.T) {
 			t.Fatalf("want a refusal with %s: %v", pattern, r)
 		}
 	}
-	refused(`also lack leader-epoch-checkpoint: given-up-0, orders-0, shared-0, whole-0\n.* start that broker first\n` +
+	refused(`also lack leader-epoch-checkpoint: given-up-0, orders-0, shared-0, whole-0\n.* start that broker.*\n` +
 		`.* copy the leader epochs .*\n.* create the file empty\n`)
 	p.second.start()
 	p.second.cluster().shows(t, "Leader: 3", true, topicTool, "--describe --topic shared")
 	refused(`also lack leader-epoch-checkpoint: given-up-0, orders-0, whole-0\n +fix: +copy the leader epochs`)
 
 	steps := numberedSteps(t, "replace-a-disk.md", "If a partition has lost `partition.metadata`")
-	steps = steps[len(steps)-5:] // those of the subsection
-	follow := func(step int, topic string, replacements ...string) {
+	steps = steps[len(steps)-4:] // those of the subsection
+	follow := func(step, block int, topic string, replacements ...string) {
 		t.Helper()
 		local := append(replacements, "sudo -u kafka ", "", "/var/lib/kafka/orders", "d1/"+topic)
-		n.shell(strings.NewReplacer(local...).Replace(steps[step-1][0]))
+		n.shell(strings.NewReplacer(local...).Replace(steps[step-1][block]))
 	}
 	for _, topic := range []string{"orders", "whole"} {
-		follow(1, topic)
-		follow(2, topic, "EPOCHS", "'"+slices.Max(remoteEpochs(topic, 4))+"'")
+		follow(1, 0, topic)
+		follow(2, 0, topic, "EPOCHS", "'"+slices.Max(remoteEpochs(topic, 4))+"'")
 	}
-	follow(1, "given-up")
-	follow(3, "given-up")
+	follow(1, 0, "given-up")
+	follow(2, 1, "given-up")
 	n.paste(command)
 	n.start()
 	p.waitInSync()
-	follow(5, "given-up", `"orders"`, `"given-up"`, "40", "50", "kafka-delete-records.sh", "true")
+	follow(4, 0, "given-up", `"orders"`, `"given-up"`, "40", "50", "kafka-delete-records.sh", "true")
 	n.cluster().tool(t, deletionTool, "--offset-json-file "+filepath.Join(n.dir(), "offsets.json"))
 
 	// Kafka goes on with its uploads, and serves all records from remote storage.

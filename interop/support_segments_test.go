@@ -31,7 +31,7 @@ type brokerPair struct {
 // startBrokerPair gives each broker the data directory d1 and the metadata directory m. All nodes get these settings.
 func startBrokerPair(t *testing.T, r *release, settings ...string) brokerPair {
 	controller := newRelaidNode(t, r, 1, "controller", nil)
-	controller.properties = slices.Concat(controller.properties, []string{"broker.session.timeout.ms=6000"}, settings)
+	controller.properties = append(controller.properties, settings...)
 	controller.write(t, controller.quorum)
 	controller.start()
 	p := brokerPair{

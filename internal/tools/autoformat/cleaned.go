@@ -76,18 +76,52 @@ func (d directories) isLeftToKafka(r replica, view metadata.BrokerView, mayWait 
 
 // askWhoLeads returns the view of the quorum's leader, if one responds now. It never waits for an election, because the
 // quorum may need nodes that have had the same accident.
-func (n *formattedNode) askWhoLeads(ctx context.Context) (view metadata.BrokerView, known bool) {
+func (n *formattedNode) askWhoLeads(ctx context.Context) evidence.Value[metadata.BrokerView] {
+	unknown := func(reason string) evidence.Value[metadata.BrokerView] {
+		return evidence.Missing[metadata.BrokerView]("%s", reason)
+	}
 	connect, err := n.connector()
 	if err != nil {
-		return metadata.BrokerView{}, false
+		return unknown(problem.All(err)[0].Error())
 	}
 	joining := &joiningNode{node: n.node, connect: connect}
-	for range 2 { // one lost request must not pass for a quorum without a leader
-		if cluster, obstacle := joining.readCluster(ctx); obstacle == nil {
-			return cluster.image.ViewOf(n.Config.NodeID), !cluster.skipped.Replicas
-		}
+	cluster, obstacle := joining.readCluster(ctx)
+	if obstacle != nil { // one lost request must not pass for a quorum without a leader
+		cluster, obstacle = joining.readCluster(ctx)
 	}
-	return metadata.BrokerView{}, false
+	switch {
+	case obstacle != nil:
+		return unknown(obstacle.Where)
+	case cluster.skipped.Replicas: // a replica that is left to Kafka would then keep the broker waiting
+		return unknown("this release of kstorage cannot read " + cluster.skipped.What)
+	}
+	return evidence.Of(cluster.image.ViewOf(n.Config.NodeID))
+}
+
+// doubtfulAmong returns those replicas for which mayLackRecords holds.
+func (d directories) doubtfulAmong(replicas []replica) []replica {
+	return slices.DeleteFunc(slices.Clone(replicas), func(r replica) bool { return !d.mayLackRecords(r) })
+}
+
+// warnOfUnaskedLeader warns of replicas that get their ids only because nothing shows whether another broker leads.
+func (n *node) warnOfUnaskedLeader(doubtful []replica, reason string) {
+	n.warn("these partitions may lack old records, and get their ids although no controller has shown who leads them: "+
+		"%s (%s). If they are intact on a broker that runs or has stopped later, delete their partition.metadata again "+
+		"before this broker starts. Otherwise all replicas can lose the old records", abbreviate(doubtful), reason)
+}
+
+// fixUnaskedLeader returns a line of advice for a broker that can never ask who leads, or "". Without their directories,
+// these replicas do not get their ids together with the others.
+func (d directories) fixUnaskedLeader(s *salvage) string {
+	if s == nil {
+		return ""
+	}
+	doubtful := d.doubtfulAmong(s.writable)
+	if len(doubtful) == 0 {
+		return ""
+	}
+	return "if kafka-topics.sh --describe shows another broker as the leader of one of these partitions, first move it " +
+		"out of all log directories, because it may lack old records: " + abbreviate(doubtful) + "\n"
 }
 
 // refuseLostEpochs refuses to write the id of a tiered partition that lacks its leader epochs. As the leader, the
@@ -104,7 +138,7 @@ func (d directories) refuseLostEpochs(view metadata.BrokerView, replicas []repli
 		`either file is safe only with the other steps of "If a tiered partition has lost its leader epochs" ` +
 		"in docs/replace-a-disk.md"
 	if slices.ContainsFunc(atRisk, hasOthers) {
-		fix = startIntactBroker + "\notherwise " + fix
+		fix = startIntactBroker + ", and run the command again\notherwise " + fix
 	}
 	return &problem.Problem{
 		What:  "cannot write the topic ids, because Kafka could then lose the records in remote storage",

@@ -19,7 +19,10 @@ import (
 	"kstorage/internal/storage/logdir"
 )
 
-const epochsOfB = "d2/b-0/leader-epoch-checkpoint"
+const (
+	epochsOfB    = "d2/b-0/leader-epoch-checkpoint"
+	withoutLogin = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,C:SASL_PLAINTEXT"
+)
 
 var withIDOfB = map[string]string{idFileOfB: idFile(2)}
 
@@ -103,6 +106,20 @@ func TestReplicaThatIsLeftToKafka(t *testing.T) {
 		o.AcceptLostReplicas = true
 		b.expectIDs(o, "nothing", nil)
 	})
+	eachStop(t, "its own log has records of a newer Kafka", func(b *usedBroker) {
+		b.startLeaderWith(2)
+		b.upgradeKafka()
+		b.expectIDs(writing(b.online()), "nothing", nil)
+	})
+	eachStop(t, "by the operator, because the command cannot ask", func(b *usedBroker) {
+		b.assign("b", b.ids[1], 1, 2)
+		b.remove("d1/a-0/partition.metadata")
+		b.set(withoutLogin)
+		b.expect(b.options(), `error\n[^\n]*cannot ask the leader[^\n]*\nif kafka-topics.sh [^\n]* old records: b-0\n`)
+		b.remove("d2/b-0")
+		b.expectIDs(writing(b.options()), "error.*check the cluster yourself.*--accept-lost-replicas$",
+			map[string]string{"d1/a-0/partition.metadata": idFile(1)})
+	})
 	eachStop(t, "one request is lost", func(b *usedBroker) {
 		var isLost atomic.Bool
 		b.startLeaderWith(2).refuses = func(q kmsg.Request) *kerr.Error {
@@ -174,7 +191,7 @@ func TestTopicIDsNeverWaitForAnElection(t *testing.T) {
 		eachStop(t, name, func(b *usedBroker) {
 			quorum(b)
 			begin := time.Now()
-			b.expectIDs(writing(b.online()), "nothing$", withIDOfB)
+			b.expectIDs(writing(b.online()), "nothing\nthese partitions may lack old records[^\n]*: b-0 \\(", withIDOfB)
 			if waited := time.Since(begin); waited > 0 {
 				b.t.Errorf("the run has waited for %v", waited)
 			}
@@ -237,7 +254,7 @@ func TestEachOfferOfTopicIDsNamesThePartitions(t *testing.T) {
 	for want, settings := range map[string]string{
 		"knows no other controller":          combined + "\n" + onlyItself,
 		"cannot elect other leaders without": combined + "\ncontroller.quorum.voters=1@n1:9093",
-		"cannot ask the leader":              "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,C:SASL_PLAINTEXT",
+		"cannot ask the leader":              withoutLogin,
 		"waits for a leader":                 "",
 	} {
 		eachStop(t, want, func(b *usedBroker) {

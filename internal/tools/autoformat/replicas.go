@@ -76,10 +76,9 @@ func (n *joiningNode) judgeReplicas(view clusterView) *problem.Problem {
 	salvage := n.judgeSalvage(view.image)
 	endangered := n.endangeredReplicas(view.image)
 	oldSession := n.judgeOldSession(view, endangered)
+	waitsToWrite := oldSession != nil && n.WriteTopicIDs // the salvage could offer the option that this run already has
 	switch {
-	case oldSession != nil && n.WriteTopicIDs: // the salvage could offer the option that this run already has
-		return oldSession
-	case salvage != nil:
+	case salvage != nil && !waitsToWrite:
 		return salvage
 	case oldSession != nil:
 		return oldSession

@@ -110,11 +110,11 @@ func (d directories) onlyReplicasOfUnmountedDisk(view metadata.BrokerView) []rep
 		return nil
 	}
 	lost := d.lostReplicas(view)
-	if !d.lacksUnexplainedDisk(view, lost) {
-		return nil
-	}
 	if lacksDirectoryIDs(view) {
 		return d.unlisted(onlyReplicasAmong(lost))
+	}
+	if !d.lacksUnexplainedDisk(view, lost) {
+		return nil
 	}
 	return onlyReplicasAmong(lost)
 }

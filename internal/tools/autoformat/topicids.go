@@ -79,8 +79,8 @@ func (d directories) withKnownTopic(replicas []replica) []replica {
 // fixUnknownTopic is for replicas that lack their topic id, and are not withKnownTopic. Their partitions are offline.
 const fixUnknownTopic = "start the other brokers of these partitions. A run that waits then goes on by itself\n" +
 	"this broker's metadata log does not show which topic the records belong to. So only if the topic was not created " +
-	"again since the broker stopped, copy partition.metadata with cp -p from another partition or replica of the topic, " +
-	"and restart this run\n" +
+	"again since the broker stopped, and the partition still has its oldest segment and its leader-epoch-checkpoint, " +
+	"copy partition.metadata with cp -p from another partition or replica of the topic, and restart this run\n" +
 	`if no other replica is left, see "Accept the loss" in docs/replace-a-disk.md`
 
 // withTopicIDsOf returns the directories as if these replicas had their partition.metadata.
@@ -120,22 +120,26 @@ func (n *formattedNode) writeOwnTopicIDs(ctx context.Context, log ownLog) error 
 		return nil
 	}
 	replicas := n.dirs.replicasWithoutTopicID(own)
-	// A log with skipped replicas would keep the broker waiting for any replica that is left to Kafka.
-	if log.skipped.Replicas || !slices.ContainsFunc(replicas, n.dirs.mayLackRecords) {
+	doubtful := n.dirs.doubtfulAmong(replicas)
+	if len(doubtful) == 0 {
 		return n.writeTopicIDs(own, replicas)
 	}
 	if err := n.refuseRunningBroker(replicas); err != nil {
 		return err
 	}
-	leaders, known := n.askWhoLeads(ctx)
+	asked := n.askWhoLeads(ctx)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if !known {
-		return n.writeTopicIDs(own, replicas)
+	if leaders, known := asked.Get(); known {
+		mayWait := !n.AcceptLostReplicas && !n.wasAccepted(log)
+		return n.writeTopicIDsUnlessLed(leaders, mayWait)
 	}
-	mayWait := !n.AcceptLostReplicas && !n.wasAccepted(log)
-	return n.writeTopicIDsUnlessLed(leaders, mayWait)
+	if err := n.writeTopicIDs(own, replicas); err != nil {
+		return err
+	}
+	n.warnOfUnaskedLeader(doubtful, asked.Reason())
+	return nil
 }
 
 // writeLeadersTopicIDs serves a broker whose own log does not have the ids, or that waits for its old session to end.
