@@ -110,8 +110,8 @@ func (n *node) warnOfUnaskedLeader(doubtful []replica, reason string) {
 		"before this broker starts. Otherwise all replicas can lose the old records", abbreviate(doubtful), reason)
 }
 
-// fixUnaskedLeader returns a line of advice for a broker that can never ask who leads, or "". Without their directories,
-// these replicas do not get their ids together with the others.
+// fixUnaskedLeader returns a line of advice for a broker that can never ask who leads, or "". Without their
+// directories, these replicas do not get their ids together with the others.
 func (d directories) fixUnaskedLeader(s *salvage) string {
 	if s == nil {
 		return ""
