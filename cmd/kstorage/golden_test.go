@@ -324,7 +324,10 @@ func (o outcome) differences(c goldenCase) map[string]string {
 		want = bytes.ReplaceAll(want, []byte("$WORK"), []byte(o.work))
 		switch {
 		case filepath.Base(name) == "meta.properties" && ok:
-			differ("files", maskProperties(c, recorded.InOrderOfJava17(string(want))), maskProperties(c, string(got)))
+			if _, isInput := c.files["pre/"+name]; !isInput {
+				want = []byte(recorded.InOrderOfJava17(string(want)))
+			}
+			differ("files", maskProperties(c, string(want)), maskProperties(c, string(got)))
 		case strings.HasSuffix(name, snapshot.Suffix) && !ok:
 			want, err := hex.DecodeString(strings.ReplaceAll(string(c.files["post/"+name+".hex"]), "\n", ""))
 			if err != nil {
