@@ -141,12 +141,15 @@ func TestReplicaThatIsLeftToKafka(t *testing.T) {
 }
 
 func TestTopicIDWaitsForTheOldSession(t *testing.T) {
+	eachStop(t, "it does not expire", func(b *usedBroker) {
+		b.startSession()
+		b.startLeaderWith(1)
+		b.expectIDs(writing(b.online()), `error.*waits for the old session of broker 1 to expire`, nil)
+	})
 	for _, successor := range []int32{2, metadata.NoLeader} {
 		eachStop(t, fmt.Sprint("successor ", successor), func(b *usedBroker) {
 			b.startSession()
 			leader := b.startLeaderWith(1)
-			b.expectIDs(writing(b.online()), `error.*waits for the old session of broker 1 to expire`, nil)
-
 			var reads atomic.Int32
 			leader.refuses = func(q kmsg.Request) *kerr.Error { // the session expires between two reads of the metadata
 				if q.Key() == kmsg.FetchSnapshot.Int16() && reads.Add(1) == 2 {
