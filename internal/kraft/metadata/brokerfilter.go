@@ -8,8 +8,7 @@ import (
 	"kstorage/internal/kraft/record"
 )
 
-// brokerFilter keeps the partitions of other brokers out of an image, and all configurations that a BrokerView does not
-// show.
+// brokerFilter keeps the partitions of other brokers out of an image, and all configurations but SharedMinInSync.
 //
 // It drops only records that the whole image would accept. The partial image gets all others, and refuses the same ones
 // as the whole image. So a loader skips the same records with and without a filter.
@@ -59,7 +58,7 @@ func (f *brokerFilter) followTransaction(m *record.Message) {
 func (f *brokerFilter) drops(r record.Record, image *Image) bool {
 	switch r := r.(type) {
 	case *record.Config:
-		return !isSharedMinInSync(r) && r.Name != tieredKey
+		return !isSharedMinInSync(r)
 	case *record.RemoveTopic:
 		delete(f.dropped, r.TopicID)
 	case *record.Partition:

@@ -3,12 +3,8 @@ package metadata
 import (
 	"errors"
 	"iter"
-	"strings"
 
 	"github.com/google/uuid"
-
-	"kstorage/internal/base/javatext"
-	"kstorage/internal/config"
 )
 
 // BrokerView is what the metadata says of one broker. Its image may lack configurations and the partitions of other
@@ -39,14 +35,6 @@ func (v BrokerView) ImposedMinInSync() (value int, isImposed bool) {
 func (v BrokerView) TopicID(name string) uuid.UUID {
 	topic, _ := v.image.TopicByName(name)
 	return topic.ID
-}
-
-const tieredKey = "remote.storage.enable"
-
-// IsTiered reports whether a topic may have segments in remote storage.
-func (v BrokerView) IsTiered(topic string) bool {
-	value, _ := v.image.Config(config.OfTopic, topic, tieredKey)
-	return strings.EqualFold(javatext.Trim(value), "true")
 }
 
 // Replicas returns the partitions that have a replica on the broker, each with the name of its topic. They have the

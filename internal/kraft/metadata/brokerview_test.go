@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kstorage/internal/config"
 	"kstorage/internal/kraft/record"
 )
 
@@ -14,6 +15,9 @@ import (
 func logWithReassignments(moved ...int32) []byte {
 	topic := uuid.UUID{1}
 	entries := []record.Entry{entryFor(&record.Topic{Name: "a", TopicID: topic}), entryFor(setting("A", "x"))}
+	tiered := &record.Config{ResourceType: config.OfTopic, ResourceName: "a", Name: "remote.storage.enable"}
+	tiered.Value = new("true")
+	entries = append(entries, entryFor(tiered))
 	for id := range int32(4) {
 		entries = append(entries, entryFor(&record.Partition{TopicID: topic, PartitionID: id, Replicas: []int32{id}}))
 	}

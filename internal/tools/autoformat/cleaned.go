@@ -10,7 +10,9 @@ import (
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/storage/raftlog"
 )
@@ -74,11 +76,11 @@ func (d directories) isLeftToKafka(r replica, view metadata.BrokerView, mayWait 
 	return inOldSession && mayWait
 }
 
-// askWhoLeads returns the view of the quorum's leader, if one responds now. It never waits for an election, because the
-// quorum may need nodes that have had the same accident.
-func (n *formattedNode) askWhoLeads(ctx context.Context) evidence.Value[metadata.BrokerView] {
-	unknown := func(reason string) evidence.Value[metadata.BrokerView] {
-		return evidence.Missing[metadata.BrokerView]("%s", reason)
+// askWhoLeads returns the image of the quorum's leader, if one responds now. It never waits for an election, because
+// the quorum may need nodes that have had the same accident.
+func (n *formattedNode) askWhoLeads(ctx context.Context) evidence.Value[*metadata.Image] {
+	unknown := func(reason string) evidence.Value[*metadata.Image] {
+		return evidence.Missing[*metadata.Image]("%s", reason)
 	}
 	connect, err := n.connector()
 	if err != nil {
@@ -95,7 +97,7 @@ func (n *formattedNode) askWhoLeads(ctx context.Context) evidence.Value[metadata
 	case cluster.skipped.Replicas: // a replica that is left to Kafka would then keep the broker waiting
 		return unknown("this release of kstorage cannot read " + cluster.skipped.What)
 	}
-	return evidence.Of(cluster.image.ViewOf(n.Config.NodeID))
+	return evidence.Of(cluster.image)
 }
 
 // doubtfulAmong returns those replicas for which mayLackRecords holds.
@@ -124,11 +126,21 @@ func (d directories) fixUnaskedLeader(s *salvage) string {
 		"out of all log directories, because it may lack old records: " + abbreviate(doubtful) + "\n"
 }
 
+func (d directories) lacksEpochs(r replica) bool {
+	return d.hasCopy(r, func(s logStart) bool { return s.lacksEpochs })
+}
+
+// isTiered reports whether a topic may have segments in remote storage.
+func isTiered(image *metadata.Image, topic string) bool {
+	value, _ := image.Config(config.OfTopic, topic, "remote.storage.enable")
+	return strings.EqualFold(javatext.Trim(value), "true")
+}
+
 // refuseLostEpochs refuses to write the id of a tiered partition that lacks its leader epochs. As the leader, the
 // broker would take the remote segments for those of another history, and delete them.
-func (d directories) refuseLostEpochs(view metadata.BrokerView, replicas []replica) error {
+func (d directories) refuseLostEpochs(image *metadata.Image, replicas []replica) error {
 	atRisk := slices.DeleteFunc(slices.Clone(replicas), func(r replica) bool {
-		return !view.IsTiered(r.topic) || !d.hasCopy(r, func(s logStart) bool { return s.lacksEpochs })
+		return !isTiered(image, r.topic) || !d.lacksEpochs(r)
 	})
 	if len(atRisk) == 0 {
 		return nil

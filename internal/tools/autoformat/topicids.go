@@ -18,6 +18,7 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/raftlog"
+	"kstorage/internal/storage/storedlog"
 )
 
 // This file finds the partitions that have lost partition.metadata, and writes that file for --write-topic-ids. Without
@@ -122,7 +123,7 @@ func (n *formattedNode) writeOwnTopicIDs(ctx context.Context, log ownLog) error 
 	replicas := n.dirs.replicasWithoutTopicID(own)
 	doubtful := n.dirs.doubtfulAmong(replicas)
 	if len(doubtful) == 0 {
-		return n.writeTopicIDs(own, replicas)
+		return n.writeTopicIDsWithoutLeader(own, replicas)
 	}
 	if err := n.refuseRunningBroker(replicas); err != nil {
 		return err
@@ -131,15 +132,30 @@ func (n *formattedNode) writeOwnTopicIDs(ctx context.Context, log ownLog) error 
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if leaders, known := asked.Get(); known {
+	if image, known := asked.Get(); known {
 		mayWait := !n.AcceptLostReplicas && !n.wasAccepted(log)
-		return n.writeTopicIDsUnlessLed(leaders, mayWait)
+		return n.writeTopicIDsUnlessLed(image, mayWait)
 	}
-	if err := n.writeTopicIDs(own, replicas); err != nil {
+	if err := n.writeTopicIDsWithoutLeader(own, replicas); err != nil {
 		return err
 	}
 	n.warnOfUnaskedLeader(doubtful, asked.Reason())
 	return nil
+}
+
+// writeTopicIDsWithoutLeader reads the whole metadata log only if it needs the configuration of a topic. The broker's
+// view leaves that out, so that a healthy start needs little memory.
+func (n *formattedNode) writeTopicIDsWithoutLeader(own metadata.BrokerView, replicas []replica) error {
+	if slices.ContainsFunc(replicas, n.dirs.lacksEpochs) {
+		whole, err := storedlog.ReadOutline(disk.OS, n.dirs.MetadataDir)
+		if err != nil {
+			return unreadable("the metadata log of this broker", n.dirs.MetadataDir, err)
+		}
+		if err := n.dirs.refuseLostEpochs(whole.Image, replicas); err != nil {
+			return err
+		}
+	}
+	return n.writeTopicIDs(own, replicas)
 }
 
 // writeLeadersTopicIDs serves a broker whose own log does not have the ids, or that waits for its old session to end.
@@ -147,11 +163,12 @@ func (n *joiningNode) writeLeadersTopicIDs(cluster clusterView) error {
 	if !n.WriteTopicIDs || cluster.skipped.Replicas {
 		return nil
 	}
-	return n.writeTopicIDsUnlessLed(cluster.image.ViewOf(n.Config.NodeID), !n.AcceptLostReplicas)
+	return n.writeTopicIDsUnlessLed(cluster.image, !n.AcceptLostReplicas)
 }
 
-// writeTopicIDsUnlessLed takes the view of the quorum's leader. mayWait is that of isLeftToKafka.
-func (n *node) writeTopicIDsUnlessLed(view metadata.BrokerView, mayWait bool) error {
+// writeTopicIDsUnlessLed takes the image of the quorum's leader. mayWait is that of isLeftToKafka.
+func (n *node) writeTopicIDsUnlessLed(image *metadata.Image, mayWait bool) error {
+	view := image.ViewOf(n.Config.NodeID)
 	var written []replica
 	n.leftToKafka = nil
 	for _, r := range n.dirs.withKnownTopic(n.dirs.replicasWithoutTopicID(view)) {
@@ -160,6 +177,9 @@ func (n *node) writeTopicIDsUnlessLed(view metadata.BrokerView, mayWait bool) er
 		} else {
 			written = append(written, r)
 		}
+	}
+	if err := n.dirs.refuseLostEpochs(image, written); err != nil {
+		return err
 	}
 	return n.writeTopicIDs(view, written)
 }
@@ -170,9 +190,6 @@ func (n *node) writeTopicIDsUnlessLed(view metadata.BrokerView, mayWait bool) er
 // The id in the broker's own log comes first. If a topic was deleted and created again since the broker has stopped,
 // its partition then gets the old id, and Kafka rightly gives it up.
 func (n *node) writeTopicIDs(view metadata.BrokerView, replicas []replica) error {
-	if err := n.dirs.refuseLostEpochs(view, replicas); err != nil {
-		return err
-	}
 	for _, dir := range n.dirs.Dirs {
 		ids := map[string]uuid.UUID{}
 		for _, r := range replicas {
