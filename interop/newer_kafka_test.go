@@ -19,11 +19,12 @@ type newerLog struct {
 	newType     bool   // another record has an unknown type
 }
 
-// kafka returns the newest Kafka with one replaced class, which makes it write such a log.
+// kafka returns the newest Kafka with two replaced classes, so that it writes such a log, and refuses tag 0.
 func (f newerLog) kafka(t *testing.T) *release {
 	t.Helper()
 	classes := t.TempDir()
-	if err := lab.kafka.jvm.Compile(classes, "java/org/apache/kafka/metadata/MetadataRecordSerde.java"); err != nil {
+	const serde = "java/org/apache/kafka/metadata/MetadataRecordSerde.java"
+	if err := lab.kafka.jvm.Compile(classes, serde, refusesTagZero); err != nil {
 		t.Fatal(err)
 	}
 	writeFile(t, filepath.Join(classes, "future.properties"),

@@ -15,7 +15,8 @@
 //	tags                                      tagged fields (KIP-482)                         tagged fields
 //	           body                           body                        body                body
 //
-// Request header 2 has one tagged field, ClientInstanceId: tag 0, 16 bytes (KIP-1313). Readers skip all others.
+// Request header 2 has one tagged field, ClientInstanceId, of 16 bytes (KIP-1313). Clients send it with tag 1313,
+// because Kafka 4.5 refuses the KIP's tag 0 in this header. Readers take it from either tag, and skip all others.
 //
 // The flexible versions of an API have request header 2 and response header 1. The response to ApiVersions has header 0
 // in every version, because its reader does not know yet what the server supports (KIP-511).

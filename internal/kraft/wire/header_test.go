@@ -102,6 +102,7 @@ func TestDecodeRequestHeader(t *testing.T) {
 		{"varint of six bytes", fixed + "ffff 808080808000 aa", nil, "", "short"},
 		{"instance id cut off", fixed + "ffff 01 00 10 616161", nil, "", "short"},
 		{"instance id of 15 bytes", fixed + "ffff 01 00 0f " + strings.Repeat("61", 15) + "aa", nil, "", "tag"},
+		{"the same in tag 1313", fixed + "ffff 01 a10a 0f " + strings.Repeat("61", 15) + "aa", nil, "", "tag"},
 		{"instance id of 17 bytes", fixed + "ffff 01 00 11 " + strings.Repeat("61", 17) + "aa", nil, "", "tag"},
 		{
 			"instance id with a length of 2^31", fixed + "ffff 01 00 8080808008 " + strings.Repeat("61", 16) + "aa",
@@ -144,7 +145,17 @@ func TestClientInstanceID(t *testing.T) {
 		canonical   bool   // the header is encoded as it came
 	}{
 		{"none", "0012 0003 00000007 0001 78 00", id("00"), true},
-		{"one", "0012 0003 00000007 0001 78 01 00 10" + id("61"), id("61"), true},
+		{"in tag 1313", "0012 0003 00000007 0001 78 01 a10a 10" + id("61"), id("61"), true},
+		{"in tag 0", "0012 0003 00000007 0001 78 01 00 10" + id("61"), id("61"), false},
+		{"zero in tag 1313 is none", "0012 0003 00000007 0001 78 01 a10a 10" + id("00"), id("00"), false},
+		{
+			"in both tags: the last one counts",
+			"0012 0003 00000007 0001 78 02 00 10" + id("61") + "a10a 10" + id("62"), id("62"), false,
+		},
+		{
+			"in both tags, out of order",
+			"0012 0003 00000007 0001 78 02 a10a 10" + id("62") + "00 10" + id("61"), id("61"), false,
+		},
 		{"null client id", "0012 0003 00000007 ffff 01 00 10" + id("61"), id("61"), false},
 		{"zero is none", "0012 0003 00000007 0001 78 01 00 10" + id("00"), id("00"), false},
 		{"behind another field", "0012 0003 00000007 0001 78 02 05 01 61 00 10" + id("61"), id("61"), false},

@@ -20,6 +20,9 @@ var inEnvelopes = append(forwarded(), wire.API{Key: int16(kmsg.AllocateProducerI
 
 // Envelope wraps a client's request for the active controller, with the client's principal and address (KIP-590).
 // A part that cannot be encoded stays empty, so that the controller refuses the Envelope.
+//
+// Unlike Kafka: it encodes the header again, because the client's may have its instance id in tag 0, which a controller
+// of Kafka 4.5 would refuse.
 func Envelope(r *wire.Request) *kmsg.EnvelopeRequest {
 	self := wire.Self{ClientID: nullable.EmptyIfNull(r.Header.ClientID), InstanceID: r.Header.ClientInstanceID}
 	from := clientOf(r, nil, Cluster{}).identity

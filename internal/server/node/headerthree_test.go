@@ -10,6 +10,7 @@ import (
 
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/testing/nodetest"
 )
 
 // A client of KIP-1313's accepted text sends its instance id only in request header 3, which only newer versions of
@@ -24,7 +25,7 @@ func TestClientOfHeaderThreeIsServed(t *testing.T) {
 		// Kafka keeps the header of each ApiVersions request readable for older servers, so the id is a tagged field.
 		newer := softly()
 		newer.Version = wire.MaxApiVersions + 1
-		first := wire.AppendRequest(nil, newer, wire.Self{ClientID: "newer", InstanceID: idA}, 1)
+		first := nodetest.WithTagZero(newer, idA)
 		refusal := c.exchange(first, kmsg.NewPtrApiVersionsRequest()).(*kmsg.ApiVersionsResponse)
 		if refusal.ErrorCode != kerr.UnsupportedVersion.Code || len(refusal.ApiKeys) != 1 {
 			t.Fatalf("%s: the response to header 3 is %+v", s.Name, refusal)

@@ -18,6 +18,7 @@ import (
 )
 
 // Fake is a listener with a test's responses, which it sends in the request's version. nil closes the connection.
+// Like Kafka 4.5, it does not serve a request with tag 0 in its header, also inside an Envelope.
 type Fake struct {
 	TLS     *tls.Config // nil: connections are not encrypted
 	SASL    *SASLUser   // nil: no authentication
@@ -105,7 +106,7 @@ func (n *Fake) serve(conn net.Conn) {
 			return
 		}
 		h, q, err := wire.DecodeRequest(frame)
-		if err != nil {
+		if err != nil || hasTagZero(frame, q) {
 			return
 		}
 		n.mu.Lock()
