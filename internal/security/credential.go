@@ -9,6 +9,9 @@ import (
 )
 
 // Users looks up a user's credential for a SCRAM mechanism. It is safe for concurrent use.
+//
+// If there is none, it returns false, with the result of Decoy for its users. For the zero Credential, a listener sends
+// a decoy that looks like a credential from Kafka's tools.
 type Users func(mechanism, user string) (Credential, bool)
 
 // Credential is what a server stores of a SCRAM password.

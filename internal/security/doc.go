@@ -38,7 +38,7 @@
 //
 // The mechanisms are PLAIN (RFC 4616), whose users are in the listener's LoginModule (user_alice="PASSWORD"), and
 // SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802), whose users are in the cluster's metadata. Clients get Kafka's error
-// messages.
+// messages. An unknown name fails exactly as a wrong password does: see Decoy.
 //
 // A command can also use GSSAPI (package kerberos), OAUTHBEARER (package oauth) and delegation tokens. A listener
 // cannot, so that no parser of tickets or tokens runs before a client is authenticated. Of third-party classes, only

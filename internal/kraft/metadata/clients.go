@@ -42,6 +42,31 @@ func (i *Image) Credentials() iter.Seq[*record.UserScramCredential] {
 	return values(&tablesOf(i).credentials)
 }
 
+// FirstCredentials returns at most limit SCRAM credentials of a mechanism, sorted by user.
+//
+//go:noinline
+func (i *Image) FirstCredentials(mechanism int8, limit int) (list []*record.UserScramCredential) {
+	tablesOf(i).credentials.Ascend(credentialKey("", mechanism), func(_ string, r *record.UserScramCredential) bool {
+		if r.Mechanism != mechanism || len(list) == limit {
+			return false
+		}
+		list = append(list, r)
+		return true
+	})
+	return list
+}
+
+// SharedSecret returns random bytes that only the readers of the metadata log know, or nil if no controller is
+// registered. They are the incarnation id of the controller with the lowest id, so they change when it restarts. The
+// ids that last longer are no secrets: clients get the cluster id, and the metrics have the voters' directory ids.
+func (i *Image) SharedSecret() []byte {
+	controllers := i.Controllers()
+	if len(controllers) == 0 {
+		return nil
+	}
+	return slices.Clone(controllers[0].IncarnationID[:])
+}
+
 // DelegationTokens returns all delegation tokens, sorted by id.
 //
 //go:noinline

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"kstorage/internal/kraft/raft"
@@ -18,6 +20,8 @@ type scramUsers struct {
 	views *replica.Views
 	// onDisk has what the zero checkpoint and the log add to the snapshot. nil: removed. It does not change after load.
 	onDisk map[scramUser]*security.Credential
+	// shapesOnDisk has the shapes of the first users that the node knows before it has caught up, by mechanism.
+	shapesOnDisk map[string][]security.SaltShape
 }
 
 type scramUser struct{ mechanism, name string }
@@ -25,17 +29,60 @@ type scramUser struct{ mechanism, name string }
 // find implements security.Users.
 func (u *scramUsers) find(mechanism, name string) (c security.Credential, ok bool) {
 	v := u.views.Load()
-	if stored, known := u.onDisk[scramUser{mechanism, name}]; v.Loaded || !known {
-		if kept := v.Image.Credential(name, scram.Number(mechanism)); kept != nil {
-			c, ok = credentialOf(kept), true
-		}
-	} else if stored != nil {
-		c, ok = *stored, true
+	decoy := u.decoy(v, mechanism, name) // also for a real user, whose challenge would otherwise come sooner
+	c, ok = u.stored(v, scramUser{mechanism, name})
+	if !ok {
+		c = decoy
 	}
 	if !v.Loaded {
 		c.Provisional = v.Replaced()
 	}
 	return c, ok
+}
+
+// stored returns the credential of a real user.
+func (u *scramUsers) stored(v *replica.View, user scramUser) (c security.Credential, ok bool) {
+	if onDisk, known := u.onDisk[user]; known && !v.Loaded {
+		if onDisk == nil {
+			return c, false
+		}
+		return *onDisk, true
+	}
+	if kept := v.Image.Credential(user.name, scram.Number(user.mechanism)); kept != nil {
+		return credentialOf(kept), true
+	}
+	return c, false
+}
+
+// decoy returns the challenge for an unknown name. All controllers with the same metadata send the same one.
+func (u *scramUsers) decoy(v *replica.View, mechanism, name string) security.Credential {
+	if !v.Loaded {
+		return security.Decoy(v.Image.SharedSecret(), mechanism, name, u.shapesOnDisk[mechanism])
+	}
+	var shapes []security.SaltShape
+	for _, r := range v.Image.FirstCredentials(scram.Number(mechanism), security.MaxShapes) {
+		shapes = append(shapes, security.ShapeOf(r.Salt, int(r.Iterations)))
+	}
+	return security.Decoy(v.Image.SharedSecret(), mechanism, name, shapes)
+}
+
+// readShapes sets shapesOnDisk, from the snapshot and onDisk.
+func (u *scramUsers) readShapes() {
+	v := u.views.Load()
+	users := slices.Collect(maps.Keys(u.onDisk))
+	for r := range v.Image.Credentials() {
+		users = append(users, scramUser{scram.Name(r.Mechanism), r.Name})
+	}
+	slices.SortFunc(users, func(a, b scramUser) int {
+		return cmp.Or(cmp.Compare(a.mechanism, b.mechanism), cmp.Compare(a.name, b.name))
+	})
+	u.shapesOnDisk = map[string][]security.SaltShape{}
+	for _, user := range slices.Compact(users) {
+		shapes := u.shapesOnDisk[user.mechanism]
+		if c, ok := u.stored(v, user); ok && len(shapes) < security.MaxShapes {
+			u.shapesOnDisk[user.mechanism] = append(shapes, security.ShapeOf(c.Salt, c.Iterations))
+		}
+	}
 }
 
 func credentialOf(r *record.UserScramCredential) security.Credential {
@@ -70,6 +117,7 @@ func (u *scramUsers) load(n *node, bootstrap []record.Record, found raft.Recover
 		}
 		u.apply(r, n.settings.ToControllers)
 	}
+	u.readShapes()
 	return nil
 }
 
@@ -87,7 +135,8 @@ func (u *scramUsers) apply(r record.Record, own *security.Client) {
 	default:
 		return
 	}
-	if before, ok := u.find(user.mechanism, user.name); !ok || !own.AuthenticatesWith(user.mechanism, user.name, before) {
+	before, ok := u.stored(u.views.Load(), user)
+	if !ok || !own.AuthenticatesWith(user.mechanism, user.name, before) {
 		u.onDisk[user] = next
 	}
 }

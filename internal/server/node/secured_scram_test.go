@@ -183,7 +183,7 @@ func TestOwnCredentialOnDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		views := viewsOf(replica.View{Image: metadata.NewImage()})
-		users := scramUsers{views, map[scramUser]*security.Credential{}}
+		users := scramUsers{views: views, onDisk: map[scramUser]*security.Credential{}}
 		for user, want := range map[string]string{"node": want, "alice": "second"} {
 			users.apply(scramRecord(t, scram256, user, "first"), s.ToControllers)
 			users.apply(scramRecord(t, scram256, user, "second"), s.ToControllers)

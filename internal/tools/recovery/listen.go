@@ -166,9 +166,14 @@ func (c *Command) awaitsRunningBroker(ctx context.Context, s *Survey, o Options,
 // usersOf returns the SCRAM users of a cluster.
 func usersOf(image *metadata.Image) security.Users {
 	return func(mechanism, name string) (security.Credential, bool) {
+		var shapes []security.SaltShape
+		for _, r := range image.FirstCredentials(scram.Number(mechanism), security.MaxShapes) {
+			shapes = append(shapes, security.ShapeOf(r.Salt, int(r.Iterations)))
+		}
+		decoy := security.Decoy(image.SharedSecret(), mechanism, name, shapes) // also for a real user, to take as long
 		r := image.Credential(name, scram.Number(mechanism))
 		if r == nil {
-			return security.Credential{}, false
+			return decoy, false
 		}
 		return security.Credential{
 			Salt:       slices.Clone(r.Salt),
