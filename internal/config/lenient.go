@@ -12,6 +12,7 @@ import (
 //
 //   - A problem of a setting that the tools do not need is a warning. The typed methods must not be asked for it.
 //   - A setting that they need is read as the releases that accept it read it. If none does, it is an error.
+//   - A config provider reads each path that any release allows it: see allowedPaths.
 //   - TLS and SASL settings keep their text. Package security judges those that a connection uses.
 //
 // A caller that knows the release can still judge the types of the values: see types.go.

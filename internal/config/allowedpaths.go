@@ -1,0 +1,90 @@
+package config
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"kstorage/internal/base/disk"
+)
+
+// allowedPaths is allowed.paths of a config provider. The zero value allows all paths.
+//
+// Since 4.3.2, Kafka resolves symbolic links before it compares paths (KAFKA-20700). Older releases compare the texts.
+// Each rule allows paths that the other one refuses.
+type allowedPaths struct {
+	written []string // without . and ..
+	real    []string // the same without links
+	lenient bool     // the older rule allows a path too
+}
+
+// refusedPath says why a provider may not read a path. As in Kafka, the reference then stays as it is.
+type refusedPath string
+
+func (r refusedPath) Error() string { return string(r) }
+
+// readAllowedPaths returns false if it has reported a problem.
+func (l *loader) readAllowedPaths(key string) (a allowedPaths, ok bool) {
+	list, given := l.given(key)
+	if !given || list.Value == "" {
+		return a, true
+	}
+	a.lenient = l.lenient
+	for path := range strings.SplitSeq(strings.TrimRight(list.Value, ","), ",") {
+		if !filepath.IsAbs(path) {
+			l.fail(key, fmt.Sprintf("path %q is not absolute", path), "write absolute paths, without blanks around the commas")
+			return a, false
+		}
+		written := filepath.Clean(path) // here, all releases drop .. before they follow a link
+		real, err := filepath.EvalSymlinks(written)
+		if err != nil {
+			l.fail(key, fmt.Sprintf("path %q: %s", path, disk.Reason(err)), "write a path that exists")
+			return a, false
+		}
+		a.written = append(a.written, written)
+		a.real = append(a.real, real)
+	}
+	return a, true
+}
+
+// toRead returns the path that a provider reads for the path of a reference. The error is a refusedPath.
+func (a allowedPaths) toRead(path string) (string, error) {
+	if a.written == nil {
+		return path, nil
+	}
+	real, err := realPath(path)
+	if err == nil && isInAny(a.real, real) {
+		return real, nil
+	}
+	written := filepath.Clean(path)
+	switch {
+	case !isInAny(a.written, written):
+		return "", refusedPath("the path is outside the provider's allowed.paths")
+	case a.lenient:
+		return written, nil
+	case err != nil:
+		return "", refusedPath(disk.Reason(err))
+	}
+	return "", refusedPath(fmt.Sprintf("a symbolic link leads to %q, outside the provider's allowed.paths", real))
+}
+
+// realPath returns an absolute path without links. It avoids filepath.Abs, which would drop a link that .. follows.
+func realPath(path string) (string, error) {
+	if !filepath.IsAbs(path) {
+		dir, err := os.Getwd()
+		if err != nil {
+			return "", err
+		}
+		path = dir + "/" + path
+	}
+	return filepath.EvalSymlinks("/" + strings.Trim(path, "/")) // Java ignores a slash after the name of a file
+}
+
+// isInAny reports whether a path is one of dirs, or below one. All of them must be clean.
+func isInAny(dirs []string, path string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool {
+		return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
+	})
+}
