@@ -58,6 +58,7 @@ var callsOnNewerLeader = []newerCall{
 	{"kstorage backup $AT --output backup", 1, advises},
 	{"kstorage elect $AT", 1, advises},
 	{"kstorage status $AT --partitions", 1, advises},
+	{"kstorage status $AT --brokers 3", 1, advises + `(?s:.*)Unhealthy: .* could not be counted\.`},
 	{"kstorage unregister $AT 2", 1, advises},
 	{"kstorage quorum $AT describe --status", 0, noWarning}, // it reads no level and no record
 	{"kstorage format --auto broker.properties", 0, advises},

@@ -271,17 +271,30 @@ func (v *View) brokerFaults(r Requirements) (faults []string) {
 		}
 	}
 	if inService < r.Brokers {
-		tooFew := fmt.Sprintf("the cluster has %s in service, not %d", problem.Counted(inService, "Kafka broker"), r.Brokers)
-		if slices.ContainsFunc(v.sortedNodes(), v.isRunningKstorageBroker) {
-			tooFew += " (kstorage brokers store no topics, and do not count)"
-		}
-		faults = append(faults, tooFew)
+		faults = append(faults, v.tooFewBrokers(inService, r.Brokers))
 		faults = append(faults, v.unlistedObservers()...)
 	}
 	if inService < r.Brokers || r.Partitions {
 		faults = append(faults, absent...)
 	}
 	return faults
+}
+
+// tooFewBrokers is the fault of a view that shows fewer brokers in service than required.
+func (v *View) tooFewBrokers(inService, required int) string {
+	if slices.ContainsFunc(v.sortedNodes(), v.mayBeUnseenBroker) { // a warning, or the partitions' fault, says why
+		return "the Kafka brokers in service could not be counted"
+	}
+	fault := fmt.Sprintf("the cluster has %s in service, not %d", problem.Counted(inService, "Kafka broker"), required)
+	if slices.ContainsFunc(v.sortedNodes(), v.isRunningKstorageBroker) {
+		fault += " (kstorage brokers store no topics, and do not count)"
+	}
+	return fault
+}
+
+// mayBeUnseenBroker reports whether a node may be in service, although the client has not read its registration.
+func (v *View) mayBeUnseenBroker(n *Node) bool {
+	return v.Watch.IsUp(n.ID) && !n.Broker.IsNo() && n.Unfenced.IsUnknown()
 }
 
 func (v *View) isRunningKstorageBroker(n *Node) bool {

@@ -108,6 +108,14 @@ func fileWith(minISR int) evidence.Value[Settings] { return evidence.Of(Settings
 
 var unreadFile evidence.Value[Settings]
 
+// hideRegistrations leaves what a client knows of the nodes if it cannot read the metadata log.
+func hideRegistrations(v *View) {
+	for _, n := range v.Nodes {
+		n.Broker = evidence.Fact{}
+		n.Unfenced = evidence.Fact{}
+	}
+}
+
 func hidePartitions(v *View) { v.Partitions = evidence.Missing[iter.Seq[*Partition]]("a reason") }
 
 const partitionsHidden = "the partitions could not be read: a reason"
@@ -183,7 +191,16 @@ func TestStatus(t *testing.T) {
 			fault:   "the cluster has 1 Kafka broker in service, not 2, broker 5 is fenced"},
 		"a broker that may be fenced is not counted": {Requirements: Requirements{Brokers: 1},
 			cluster: cluster{voters: three, brokers: ids(4)}, change: func(v *View) { v.Node(4).Unfenced = evidence.Fact{} },
-			fault: "the cluster has 0 Kafka brokers in service, not 1, broker 4 may be fenced"},
+			fault: "the Kafka brokers in service could not be counted, broker 4 may be fenced"},
+		"a combined node may have a broker": {Requirements: Requirements{Brokers: 3}, cluster: cluster{voters: three},
+			change: hideRegistrations, fault: "the Kafka brokers in service could not be counted"},
+		"neither brokers nor partitions are seen": {Requirements: Requirements{Brokers: 3, Partitions: true},
+			cluster: cluster{voters: three}, change: func(v *View) { hideRegistrations(v); hidePartitions(v) },
+			fault: "the Kafka brokers in service could not be counted, " + partitionsHidden},
+		"a broker that is down does not count, fenced or not": {Requirements: Requirements{Brokers: 1},
+			cluster: cluster{voters: three, brokers: ids(4), down: ids(4)},
+			change:  func(v *View) { v.Node(4).Unfenced = evidence.Fact{} },
+			fault:   "the cluster has 0 Kafka brokers in service, not 1, broker 4 is down"},
 		"a kstorage broker is not counted": {Requirements: Requirements{Brokers: 1},
 			cluster: cluster{voters: three, brokers: ids(4)},
 			fault:   "the cluster has 0 Kafka brokers in service, not 1 (kstorage brokers store no topics, and do not count)",
