@@ -63,7 +63,7 @@ func (s *session) dump(o *dumpOptions, paths []string) error {
 	case o.showSecrets.On && o.state.On:
 		return cli.Usage("the option --%s is not allowed with %s", optionShowSecrets, o.state.From)
 	}
-	options := dump.Options{JSON: s.JSON, ShowSecrets: o.showSecrets.On, Warn: s.Warn}
+	options := dump.Options{JSON: s.JSON, ShowSecrets: o.showSecrets.On, Warn: withoutRepeats(s.Warn)}
 	if o.topic.IsSet() {
 		options.Topic = dump.NewTopic(o.topic.Value)
 	}
@@ -87,6 +87,17 @@ func (s *session) dump(o *dumpOptions, paths []string) error {
 		}
 	}
 	return err
+}
+
+// withoutRepeats passes each warning on only once, because each snapshot of a node repeats the level of its log.
+func withoutRepeats(warn func(text string)) func(text string) {
+	warned := map[string]bool{}
+	return func(text string) {
+		if !warned[text] {
+			warned[text] = true
+			warn(text)
+		}
+	}
 }
 
 // dumpRecords prints all files of paths, also those after one that cannot be read.

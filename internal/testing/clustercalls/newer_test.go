@@ -9,7 +9,7 @@ import (
 	"kstorage/internal/testing/tier"
 )
 
-// What the output of a command must have. No output may call a file corrupt.
+// What the output of a command must have. No output may call a file corrupt, or warn of the level twice.
 const (
 	advises   = `(?i:upgrade kstorage)`
 	noWarning = "" // it has neither a warning nor that advice
@@ -121,6 +121,11 @@ var newerCalls = map[string][]newerCall{
 	"record, in a backup":                       callsOnNewerBackup,
 	"record version, in a backup":               callsOnNewerBackup,
 
+	"formatted, level, in the zero checkpoint, in the log, in a backup": {
+		{"kstorage dump data backup", 0, advises},
+		{"kstorage info $C", 0, advises},
+	},
+
 	"level, server":          callsOnNewerLeader,
 	"record, server":         callsOnNewerLeader,
 	"record version, server": callsOnNewerLeader,
@@ -161,6 +166,7 @@ func TestNewerKafka(t *testing.T) {
 				process := m.start(c.command)
 				expect(t, process, c.exit, m.expand(c.want))
 				forbid(t, process, "corrupt")
+				forbid(t, process, `(?s:WARNING: metadata.version \d+ is newer.*){2}`)
 				if c.want == noWarning {
 					forbid(t, process, "WARNING|"+advises)
 				}
