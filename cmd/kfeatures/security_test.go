@@ -55,6 +55,12 @@ func TestSecurity(t *testing.T) {
 	)
 	server, named, mutual := serverTLS(t, "server", false), serverTLS(t, "common-name", false),
 		serverTLS(t, "server", true)
+	onlyAES128 := server.Clone()
+	onlyAES128.MaxVersion = tls.VersionTLS12
+	onlyAES128.CipherSuites = []uint16{
+		tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
+	}
+	const suitesWithAES256 = "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384\n"
 	user := func(mechanism, password string) *nodetest.SASLUser {
 		return &nodetest.SASLUser{Mechanism: mechanism, User: "alice", Password: password}
 	}
@@ -82,6 +88,12 @@ func TestSecurity(t *testing.T) {
 			"add the CA that signed the server's certificate to ssl.truststore.location"},
 		{"no certificate of the client", mutual, nil, "", ssl + trust,
 			"the listener requires a client certificate that it trusts: check ssl.keystore.location"},
+		{"no certificate of the client, TLS 1.2", mutual, nil, "", ssl + trust + "ssl.enabled.protocols=TLSv1.2\n",
+			"if the listener requires a client certificate, check that ssl.keystore.location has one that it trusts"},
+		{"no common suite", onlyAES128, nil, "", ssl + trust + "ssl.cipher.suites=" + suitesWithAES256,
+			"otherwise compare ssl.cipher.suites"},
+		{"no common version of TLS", onlyAES128, nil, "", ssl + trust + "ssl.enabled.protocols=TLSv1.3\n",
+			"compare ssl.enabled.protocols"},
 		{"SASL and TLS", server, alice("SCRAM-SHA-512"), "",
 			"security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n" + scram + trust, ""},
 		{"PLAIN", nil, alice("PLAIN"), "", "security.protocol=SASL_PLAINTEXT\n" + plain, ""},

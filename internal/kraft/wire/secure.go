@@ -78,6 +78,11 @@ func (e *AuthError) OwnCertificate() bool {
 	return e.TLS && ok && strings.Contains(alert, "certificate")
 }
 
+// IsAlert reports whether the peer has ended the TLS handshake with this alert. It checks the text too.
+func (e *AuthError) IsAlert(alert tls.AlertError) bool {
+	return e.TLS && strings.HasSuffix(e.Err.Error(), alert.Error())
+}
+
 // LoginError is the failure of a connection after it has sent a SASL token. The peer may have counted a failed login.
 type LoginError struct{ Err error }
 
