@@ -97,13 +97,15 @@ func readJAASFile(get Lookup, sections ...string) (modules []loginModule, where 
 	return fail("the JAAS file has no section "+strings.Join(sections, " or "), form)
 }
 
+// propertyReference matches a ${NAME} that Java replaces with a system property.
+var propertyReference = regexp.MustCompile(`\$\{[^{}]*\}`)
+
 // expandProperties replaces ${NAME} in the options, as Java does. It reports whether all of them have a value.
 func expandProperties(modules []loginModule, properties map[string]systemProperty) bool {
-	reference := regexp.MustCompile(`\$\{[^{}]*\}`)
 	complete := true
 	for _, m := range modules {
 		for name, value := range m.Options {
-			m.Options[name] = reference.ReplaceAllStringFunc(value, func(match string) string {
+			m.Options[name] = propertyReference.ReplaceAllStringFunc(value, func(match string) string {
 				property, ok := properties[match[2:len(match)-1]]
 				complete = complete && ok
 				return property.value
