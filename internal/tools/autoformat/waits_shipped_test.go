@@ -32,3 +32,27 @@ func TestLoneControllerIsToldToCorrectTheShippedList(t *testing.T) {
 		}
 	}
 }
+
+// Kafka tolerates this slip, because a lone controller never asks its bootstrap servers.
+func TestLoneControllerIsToldToCorrectItsEntry(t *testing.T) {
+	run := func(t *testing.T, entry string) (err error) {
+		o := debianHost(t, shipped.Server.Without("log.dirs").With(listKey+"="+entry).String())
+		o.Waits = func(*problem.Problem) {}
+		synctest.Test(t, func(t *testing.T) { _, err = Run(t.Context(), o) })
+		return err
+	}
+	for entry, want := range map[string]string{
+		"localhost:9092": "localhost:9092 in the list has the port of this node's listener PLAINTEXT; " + joinExisting +
+			"\nonly for a new cluster, replace that entry with localhost:9093 on all nodes\n",
+		"localhost:9039": "if this node is an initial voter, correct its entry in " + listKey +
+			", or put that entry into advertised.listeners if it is right\n",
+	} {
+		p, isProblem := errors.AsType[*problem.Problem](run(t, entry))
+		if !isProblem || !strings.Contains(p.Fix, want) {
+			t.Errorf("%s: want the advice %q, got %#v", entry, want, p)
+		}
+	}
+	if err := run(t, "localhost:9093"); err != nil {
+		t.Errorf("with the corrected entry: %v", err)
+	}
+}
