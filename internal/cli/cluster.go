@@ -162,6 +162,7 @@ func (s *Session) ClusterAtAddresses(o *ClusterOptions, version string) (*client
 		options.Server = &client.ServerRoute{}
 	}
 	s.connection = arguments(addresses, o.CommandConfig)
+	options.BootstrapOption = addresses.From
 	var err error
 	options.Bootstrap, err = client.ParseBootstrap(addresses.Value, addresses.From)
 	if err := errors.Join(err, s.complete(o, version, &options)); err != nil {
@@ -184,14 +185,16 @@ func (s *Session) ClusterOfNode(o *ClusterOptions, version string, conf *config.
 // and --command-config the settings for TLS and SASL.
 func (s *Session) nodeOptions(o *ClusterOptions, version string, conf *config.Config) (client.Options, error) {
 	options := client.Options{
-		Bootstrap:   remote.ControllerAddresses(conf),
-		Controllers: true,
-		Settings:    client.DefaultSettings(),
+		Bootstrap:       remote.ControllerAddresses(conf),
+		BootstrapConfig: conf,
+		Controllers:     true,
+		Settings:        client.DefaultSettings(),
 	}
 	var addressErr, securityErr error
 	var addresses Text
 	if o.BootstrapController.Typed() {
 		addresses = o.BootstrapController
+		options.BootstrapConfig = nil
 		options.Bootstrap, addressErr = client.ParseBootstrap(addresses.Value, addresses.From)
 	} else if len(options.Bootstrap) == 0 {
 		addressErr = &problem.Problem{

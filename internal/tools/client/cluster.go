@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/internal/base/shell"
+	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/remote"
 )
@@ -24,6 +25,10 @@ type Options struct {
 	Dial             wire.DialFunc     // connects, without TLS and SASL; nil: TCP
 	OnWait           func(text string) // is called, from several goroutines, with what the client waits for
 	OnProgress       func(text string) // shows how far a long read of the metadata is, and "" erases that; may be nil
+
+	// For errors, one of these says where Bootstrap is from.
+	BootstrapOption string         // the option or its variable; "": the option that Controllers implies
+	BootstrapConfig *config.Config // the configuration of a node
 
 	// WithoutVoterList is the node id in the user's configuration, if that is of a controller, and lacks
 	// controller.quorum.voters.

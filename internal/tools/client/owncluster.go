@@ -63,6 +63,20 @@ func addressesOfNode(conf *config.Config) (addresses []string, fallback string) 
 	return addresses, list[0] // the node may be about to join the controller that is there
 }
 
+// sourceOfAddress names the setting from which a command has a bootstrap address, and where it is set.
+func sourceOfAddress(conf *config.Config, address string) string {
+	setting := "listeners" // of a controller whose list is the shipped one
+	switch {
+	case len(conf.BootstrapServers) > 0 && slices.Contains(remote.ControllerAddresses(conf), address):
+		setting = "controller.quorum.bootstrap.servers"
+	case slices.Contains(remote.VoterAddresses(conf), address):
+		setting = "controller.quorum.voters"
+	case conf.Has("advertised.listeners") && address == conf.Addresses().Advertised:
+		setting = "advertised.listeners"
+	}
+	return setting + ", " + conf.Source(setting)
+}
+
 // mayJoinThroughList reports whether a controller is known to be in no cluster yet, and has no static voters to join.
 func mayJoinThroughList(conf *config.Config) bool {
 	return len(conf.QuorumVoters) == 0 && metadataDir(conf).State == metaprops.Empty
