@@ -8,12 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/google/uuid"
-
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
-	"kstorage/internal/base/evidence"
-	"kstorage/internal/base/kafkaid"
 	"kstorage/metaprops"
 )
 
@@ -68,21 +64,6 @@ func ParsePartition(name string) (topic string, partition int32, ok bool) {
 		return "", 0, false
 	}
 	return topic, int32(number), true
-}
-
-// TopicID reads the topic id in the directory of a partition.
-func TopicID(fsys disk.FS, partitionDir string) evidence.Value[uuid.UUID] {
-	file := disk.Join(partitionDir, partitionFile)
-	content, err := fsys.ReadFile(file)
-	if err != nil {
-		return evidence.Missing[uuid.UUID]("%v", err)
-	}
-	_, text, _ := strings.Cut(string(content), "topic_id:")
-	id, err := kafkaid.Parse(strings.TrimSpace(text))
-	if err != nil {
-		return evidence.Missing[uuid.UUID]("%s: %v", file, err)
-	}
-	return evidence.Of(id)
 }
 
 // MayHavePartitions reports whether a directory has a partition, or exists and cannot be read.

@@ -10,7 +10,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/kraft/metadata"
-	"kstorage/internal/storage/logdir"
+	"kstorage/internal/storage/partitionlog"
 	"kstorage/internal/storage/raftlog"
 )
 
@@ -104,7 +104,7 @@ func (w *world) copyTopicIDs(n *node) (changed bool) {
 func (w *world) readTopicIDs(n *node) {
 	for _, dir := range n.logDirs {
 		for name, r := range n.volumes[dir].replicas {
-			id, isWritten := logdir.TopicID(disk.OS, filepath.Join(w.path(n, dir), name)).Get()
+			id, isWritten := partitionlog.TopicID(disk.OS, filepath.Join(w.path(n, dir), name)).Get()
 			if !r.withoutID || !isWritten {
 				continue
 			}

@@ -9,6 +9,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/partitionlog"
 )
 
 // refusePartialCopies refuses a broker whose partitions were not completely moved out of the metadata directory, as
@@ -60,20 +61,17 @@ type segmentFile struct {
 // readSegments returns the segments of a partition in a log directory, oldest first.
 func readSegments(dir, partition string) ([]segmentFile, error) {
 	const what = "a partition that was copied"
-	entries, err := disk.OS.ReadDir(disk.Join(dir, partition))
+	log, err := partitionlog.List(disk.OS, disk.Join(dir, partition))
 	if err != nil {
 		return nil, unreadable(what, dir, err)
 	}
 	var segments []segmentFile
-	for _, entry := range entries {
-		if !strings.HasSuffix(entry.Name(), ".log") {
-			continue
-		}
-		info, err := disk.OS.Stat(disk.Join(disk.Join(dir, partition), entry.Name()))
+	for _, segment := range log.Segments() {
+		sizeBytes, err := segment.SizeBytes()
 		if err != nil {
 			return nil, unreadable(what, dir, err)
 		}
-		segments = append(segments, segmentFile{entry.Name(), info.Size()})
+		segments = append(segments, segmentFile{segment.Name(partitionlog.RecordsSuffix), sizeBytes})
 	}
 	return segments, nil
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/logdir"
+	"kstorage/internal/storage/partitionlog"
 )
 
 // The repair of an unclosed partition makes Kafka cut its newest segment at the first corrupt batch. This file saves
@@ -93,12 +93,12 @@ func findBatchesToSave(file io.ReaderAt, sizeBytes, baseOffset int64, deadline t
 
 // saveIntactBatches saves what a repair would cost. isChecked is false if it has not read the whole segment.
 func (n *node) saveIntactBatches(r repair, deadline time.Time) (isChecked bool, err error) {
-	baseOffset, nameErr := strconv.ParseInt(r.segment, 10, 64)
-	info, statErr := disk.OS.Stat(r.path(".log"))
-	if nameErr != nil || statErr != nil {
+	baseOffset, hasOffset := r.segment.BaseOffset()
+	info, statErr := disk.OS.Stat(r.recordsPath())
+	if !hasOffset || statErr != nil {
 		return false, nil
 	}
-	file, err := disk.OS.Open(r.path(".log"))
+	file, err := disk.OS.Open(r.recordsPath())
 	if err != nil {
 		return false, nil
 	}
@@ -114,7 +114,7 @@ func (n *node) saveIntactBatches(r repair, deadline time.Time) (isChecked bool, 
 			verb = "would save"
 		}
 		n.warn("%s has a corrupt record, so Kafka will cut it. --auto %s the intact records between the offsets %d "+
-			"and %d in %s. Unless another replica has them, %s", r.path(".log"), verb, part.baseOffset, part.lastOffset,
+			"and %d in %s. Unless another replica has them, %s", r.recordsPath(), verb, part.baseOffset, part.lastOffset,
 			saved, seeSavedRecords)
 	}
 	return readErr == nil, nil
@@ -158,6 +158,15 @@ func (n *node) writeSaved(saved string, part savedBatches, segment io.ReaderAt, 
 	return nil
 }
 
+// sizeOf returns 0 for a file that it cannot see.
+func sizeOf(file string) int64 {
+	info, err := disk.OS.Stat(file)
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
+
 // cannotSave prints no rm, which would delete an index in use if it were pasted after the start.
 func cannotSave(r repair, saved string, part savedBatches, err error) error {
 	fix := fmt.Sprintf("check the disk, free %d bytes in %s, and run the command again", part.sizeBytes, r.dir)
@@ -168,10 +177,10 @@ func cannotSave(r repair, saved string, part savedBatches, err error) error {
 		fix = "wait until the other run of format has ended, and run the command again"
 	}
 	return &problem.Problem{
-		What:  "cannot save the intact records that Kafka would cut from " + r.path(".log"),
+		What:  "cannot save the intact records that Kafka would cut from " + r.recordsPath(),
 		Where: disk.Failure("write", saved, err),
-		Fix: fix + "\nor, while the broker is stopped, copy that segment to another disk, delete " + r.path(".index") +
-			", and run the command again",
+		Fix: fix + "\nor, while the broker is stopped, copy that segment to another disk, delete " +
+			r.segment.Path(partitionlog.IndexSuffix) + ", and run the command again",
 		Err: err,
 	}
 }

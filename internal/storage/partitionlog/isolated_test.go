@@ -1,0 +1,3 @@
+package partitionlog
+
+import _ "kstorage/internal/testing/isolated"
