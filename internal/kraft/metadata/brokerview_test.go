@@ -38,18 +38,18 @@ func TestBrokerViewStoresOnlyItsPartitions(t *testing.T) {
 		{moved: []int32{3, 0}, stored: []int32{0, 1, 3}, passes: 2},
 	} {
 		passes := 0
-		view, skipped, err := LoadBrokerView(1, func(l LogSink) error {
+		o, err := LoadBrokerView(1, func(l LogSink) error {
 			passes++
 			return l.Replay(logWithReassignments(c.moved...), math.MaxInt64)
 		})
-		if err != nil || skipped != (Skipped{}) {
-			t.Fatal(err, skipped)
+		if err != nil || o.Skipped != (Skipped{}) {
+			t.Fatal(err, o.Skipped)
 		}
 		var stored []int32
-		for _, p := range view.image.AllPartitions() {
+		for _, p := range o.View.image.AllPartitions() {
 			stored = append(stored, p.ID)
 		}
-		configs := tablesOf(view.image).configs.Len()
+		configs := tablesOf(o.View.image).configs.Len()
 		if !slices.Equal(stored, c.stored) || passes != c.passes || configs > 0 {
 			t.Errorf("%+v: got the partitions %v and %d configurations in %d passes", c, stored, configs, passes)
 		}
@@ -58,7 +58,7 @@ func TestBrokerViewStoresOnlyItsPartitions(t *testing.T) {
 
 func TestBrokerViewRefusesALogThatChangesBetweenThePasses(t *testing.T) {
 	moved := int32(1)
-	_, _, err := LoadBrokerView(1, func(l LogSink) error {
+	_, err := LoadBrokerView(1, func(l LogSink) error {
 		moved++
 		return l.Replay(logWithReassignments(moved), math.MaxInt64)
 	})
@@ -76,11 +76,11 @@ func TestBrokerViewOfPartitionsOutOfOrder(t *testing.T) {
 		entryFor(&record.Partition{TopicID: topic, PartitionID: 0, Replicas: []int32{2}}),
 		entryFor(&record.Partition{TopicID: topic, PartitionID: 1, Replicas: []int32{2}}),
 	)
-	view, _, err := LoadBrokerView(1, func(l LogSink) error { return l.Replay(log, math.MaxInt64) })
+	o, err := LoadBrokerView(1, func(l LogSink) error { return l.Replay(log, math.MaxInt64) })
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, p := range view.Replicas() {
+	for name, p := range o.View.Replicas() {
 		t.Errorf("broker 1 still has %s-%d", name, p.ID)
 	}
 }

@@ -22,8 +22,7 @@ type Outline struct {
 
 // BrokerOutline is the part of an Outline that concerns one broker.
 type BrokerOutline struct {
-	View      metadata.BrokerView
-	Skipped   metadata.Skipped
+	metadata.BrokerOutline
 	EndOffset int64
 }
 
@@ -66,9 +65,9 @@ func (o *Outline) load(log openedLog) error {
 // ReadBroker is ReadOutline for one broker. The partitions of other brokers take almost no memory.
 func ReadBroker(fsys disk.FS, path string, broker int32) (o BrokerOutline, err error) {
 	err = readTolerantly(fsys, path, func(log openedLog) error {
-		view, skipped, err := metadata.LoadBrokerView(broker, log.feed)
-		skipped.What = cmp.Or(skipped.What, log.Ignored)
-		o = BrokerOutline{View: view, Skipped: skipped, EndOffset: int64(log.recovered.LogEnd)}
+		loaded, err := metadata.LoadBrokerView(broker, log.feed)
+		o = BrokerOutline{BrokerOutline: loaded, EndOffset: int64(log.recovered.LogEnd)}
+		o.Skipped.What = cmp.Or(o.Skipped.What, log.Ignored)
 		return err
 	})
 	if err != nil {

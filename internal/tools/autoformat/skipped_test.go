@@ -164,6 +164,102 @@ func TestFormattedBrokerUnderANewerKafka(t *testing.T) {
 	}
 }
 
+// The controller takes a directory out of the registration when the running broker reports its failure.
+func TestFailedDiskUnderANewerKafka(t *testing.T) {
+	histories := map[string]func(*usedBroker){
+		"the failure is in the log": func(b *usedBroker) {
+			b.assign("b", metadata.UnassignedDirectory, 1, 2) // a skipped record has the directory
+			failure := &record.BrokerRegistrationChange{Version: 2, BrokerID: 1, LogDirs: b.ids[:1]}
+			b.appendToLog(record.Entry{Value: snapshot.Encode(failure)}, newerChange)
+		},
+		"the failure is in a snapshot": func(b *usedBroker) {
+			b.reportD2()
+			b.appendToLog(newerChange)
+		},
+		"the broker has started beside the failed disk": func(b *usedBroker) { b.startWithoutD2() },
+	}
+	for name, history := range histories {
+		runOnFakeTime(t, name, func(t *testing.T) {
+			b := newUsedBroker(t, "broker")
+			history(b)
+			b.expect(b.options(), onlySkips) // the disk is repaired
+			b.failD2()
+			b.expect(b.options(), onlySkips)
+			b.dropD2()
+			b.expect(b.options(), disksHaveChanged)
+		})
+	}
+}
+
+const (
+	onlySkips        = `nothing\nthe metadata log has [^\n]*$`
+	disksHaveChanged = `error.*may have lost replicas \(its disks have changed`
+)
+
+// startWithoutD2 leaves the log of a broker that has registered with d1 alone, under a newer Kafka.
+func (b *usedBroker) startWithoutD2(further ...record.Entry) {
+	registration := snapshot.Encode(&record.RegisterBroker{Version: 3, BrokerID: 1, LogDirs: b.ids[:1]})
+	b.appendToLog(append([]record.Entry{newerChange, {Value: registration}}, further...)...)
+}
+
+// The records that took the replicas from d2 are skipped, so the view keeps showing them there.
+func TestDrainedDiskUnderANewerKafkaWaitsOnce(t *testing.T) {
+	for name, allow := range map[string]func(*usedBroker){
+		"the operator accepts": func(b *usedBroker) {
+			b.expect(b.accepting(), "nothing\n.*because of --accept-lost-replicas")
+		},
+		"the leader has a new snapshot": func(b *usedBroker) {
+			b.startLeader()
+			b.expect(b.online(), onlySkips)
+			clear(b.peers)
+		},
+	} {
+		runOnFakeTime(t, name, func(t *testing.T) {
+			b := newUsedBroker(t, "broker")
+			b.assign("moved", b.ids[1], 1, 2)
+			b.createPartition("d1/moved-0")
+			b.appendToLog(newerChange)
+			b.remove("d2/b-0") // it was reassigned to another broker
+			b.write("d2/"+highWatermarksName, "")
+			b.dropD2()
+			b.expect(b.options(), disksHaveChanged)
+			dry := b.accepting()
+			dry.DryRun = true
+			b.expect(dry, "nothing")
+			if b.has("m/" + droppedName) {
+				t.Error("a dry run has written a file")
+			}
+			allow(b)
+
+			b.startWithoutD2()
+			b.expect(b.options(), onlySkips)
+			b.remove("d1/moved-0") // it is reassigned too
+			b.startWithoutD2(newerChange)
+			b.expect(b.options(), onlySkips)
+
+			// Once the disk is back, the acceptance does not cover its next loss.
+			b.set("log.dirs=$/d1,$/d2")
+			b.expect(b.options(), onlySkips)
+			b.dropD2()
+			b.expect(b.options(), disksHaveChanged)
+		})
+	}
+}
+
+// Nothing shows the id of a failed disk, which may be any of the absent ones.
+func TestAcceptanceDoesNotCoverAFailedDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newUsedBroker(t, "broker")
+		b.startWithoutD2()
+		b.failD2()
+		b.remove("d1/a-0")
+		b.expect(b.accepting(), "nothing\n.*because of --accept-lost-replicas")
+		b.createPartition("d1/a-0")
+		b.dropD2()
+		b.expect(b.options(), disksHaveChanged)
+	})
+}
+
 // A log that mixes two histories can change a partition that it has never created. No upgrade helps then.
 func TestRecordThatDoesNotFitLeadsToCheck(t *testing.T) {
 	const bothWays = `if Kafka is newer than kstorage, upgrade kstorage; otherwise run kstorage check on that metadata log`

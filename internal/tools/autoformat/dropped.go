@@ -1,0 +1,64 @@
+package autoformat
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/kafkaid"
+)
+
+// droppedName is the file in the metadata directory with the ids of the directories that the broker was allowed to
+// start without, one in each line.
+//
+// If this release skips the changes of partitions, the broker's view keeps showing replicas in a directory that was
+// drained and removed. A failed disk that has just left log.dirs looks the same. Only this file tells them apart.
+const droppedName = "auto-format.dropped"
+
+// readDropped leaves out what it cannot read, so that the broker waits in doubt.
+func readDropped(metadataDir string) (ids []uuid.UUID) {
+	text, _ := disk.OS.ReadFile(store{metadataDir}.path(droppedName))
+	for word := range strings.FieldsSeq(string(text)) {
+		if id, err := kafkaid.Parse(word); err == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// droppedAtStart returns the content of droppedName for a broker that may start now.
+func (d directories) droppedAtStart(log ownLog) (ids []uuid.UUID) {
+	view, known := log.view.Get()
+	if !known || !log.skipped.Partitions {
+		return nil
+	}
+	for _, p := range view.Replicas() { // a replica that has moved to another disk may still be reassigned later
+		id := p.Directory(d.nodeID)
+		if kafkaid.Reserved(id) || slices.Contains(ids, id) || d.hasID(id) {
+			continue
+		}
+		mayHaveOnlyFailed := d.failedDisks() > 0 && !slices.Contains(d.dropped, id)
+		if !mayHaveOnlyFailed {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// storeDropped writes only if the ids have changed.
+func (n *formattedNode) storeDropped(log ownLog) error {
+	ids := n.dirs.droppedAtStart(log)
+	if n.DryRun || slices.Equal(ids, n.dirs.dropped) {
+		return nil
+	}
+	if len(ids) == 0 {
+		return n.store.remove(droppedName)
+	}
+	var text []byte
+	for _, id := range ids {
+		text = append(text, kafkaid.String(id)+"\n"...)
+	}
+	return n.store.write(droppedName, text)
+}
