@@ -38,7 +38,7 @@ func ShowsEachKindOfFile(path string) bool {
 	var hasTopicID, hasSegment bool
 	for name := range disk.Names(path) {
 		hasTopicID = hasTopicID || name == TopicIDName
-		hasSegment = hasSegment || isSegment(name)
+		hasSegment = hasSegment || strings.HasSuffix(name, RecordsSuffix)
 		if hasTopicID && hasSegment {
 			return true
 		}
@@ -53,15 +53,22 @@ func (l Log) has(name string) bool {
 // HasTopicID reports whether the partition has the file TopicIDName.
 func (l Log) HasTopicID() bool { return l.has(TopicIDName) }
 
-// HasSegment also counts a segment that Kafka was replacing, which Segments leaves out.
+// HasSegment also counts a segment that Kafka was replacing, which Segments leaves out. It may be the partition's only
+// one.
 func (l Log) HasSegment() bool {
-	return slices.ContainsFunc(l.entries, func(e fs.DirEntry) bool { return isSegment(e.Name()) })
+	_, exists := l.newest()
+	return exists || slices.ContainsFunc(l.entries, l.isBeingReplaced)
 }
 
-// isSegment includes the names that a segment has while Kafka replaces it. It may be the partition's only one.
-func isSegment(name string) bool {
-	return strings.HasSuffix(name, RecordsSuffix) || strings.HasSuffix(name, RecordsSuffix+".deleted") ||
-		strings.HasSuffix(name, RecordsSuffix+".swap")
+// isBeingReplaced reports whether an entry is a segment under a temporary name. Kafka renames an empty segment to
+// .deleted before it creates another one at the same offset. One with records is left from retention, and may be all
+// that an rm *.log has spared.
+func (l Log) isBeingReplaced(entry fs.DirEntry) bool {
+	if !strings.HasSuffix(entry.Name(), RecordsSuffix+".deleted") {
+		return strings.HasSuffix(entry.Name(), RecordsSuffix+".swap")
+	}
+	info, err := l.fsys.Stat(disk.Join(l.path, entry.Name()))
+	return err == nil && info.Size() == 0
 }
 
 // Segments returns the segments, oldest first.

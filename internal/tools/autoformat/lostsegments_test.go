@@ -31,6 +31,10 @@ func TestPartitionWithoutASegment(t *testing.T) {
 		{"no file is left", withLeader(1), waits},
 		{"other files are left", withLeader(1, "partition.metadata", "00000000000000000007.snapshot",
 			"00000000000000000000.index", "00000000000000000000.log.cleaned"), waits},
+		{"a segment is left from retention", func(b *usedBroker) {
+			withLeader(1, "partition.metadata", "leader-epoch-checkpoint")(b)
+			b.write("d2/b-0/00000000000000000000.log.deleted", "records")
+		}, waits},
 		{"the broker has no other partition", func(b *usedBroker) {
 			b.assign("a", b.ids[0], 2)
 			b.remove("d1/a-0")
