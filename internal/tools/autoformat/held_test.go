@@ -304,3 +304,53 @@ func TestLineOfAnEarlierReplicaShowsNoLoss(t *testing.T) {
 		})
 	}
 }
+
+// A broker that takes over a deleted partition exits, and may first write the high watermarks without it.
+func TestOlderRecoveryPointsShowADeletedPartition(t *testing.T) {
+	const (
+		passes = `nothing$`
+		lost   = `error.*because this broker has lost replicas.*the newest records: b-0\n`
+	)
+	for _, c := range []struct {
+		name   string
+		events func(*timeline)
+		want   string
+	}{
+		{"a job has deleted it", func(l *timeline) { l.recoveryPoints(5, withB) }, lost},
+		{"Kafka has never flushed it", func(l *timeline) { l.recoveryPoints(5, "0\n1\nb 0 0\n") }, lost},
+		{"beside the renamed replica of a topic with a similar name", func(l *timeline) {
+			l.recoveryPoints(5, withB)
+			l.mkdir("d2/b-0.retry-0.0123abcd-delete")
+		}, lost},
+		{"under a newer Kafka", func(l *timeline) {
+			l.recoveryPoints(5, withB)
+			l.appendToLog(newerChange)
+		}, `error.*it lacks b-0`},
+
+		{"a crash while its topic was deleted and created again", func(l *timeline) {
+			l.recoveryPoints(5, withB)
+			l.recreate()
+			l.rename()
+		}, passes},
+		{"a crash after the start that has found the old replica", func(l *timeline) {
+			l.recoveryPoints(5, withB)
+			l.recreate()
+			l.mkdir("d2/b-0.0123abcd-stray")
+		}, passes},
+		{"a power failure has taken a new directory", func(l *timeline) { l.recoveryPoints(31, withB) }, passes},
+		{"it has moved to another disk", func(l *timeline) {
+			l.recoveryPoints(5, withB)
+			l.createPartition("d1/b-0")
+		}, passes},
+	} {
+		runOnFakeTime(t, c.name, func(t *testing.T) {
+			b := newUsedBroker(t, "broker")
+			l := &timeline{usedBroker: b, topic: b.image.ViewOf(1).TopicID("b"), offset: 100}
+			b.remove("d2/b-0")
+			b.createPartition("d2/c-0")
+			l.writeAt(30, "d2/"+highWatermarksName, onlyC)
+			c.events(l)
+			b.expect(b.options(), c.want)
+		})
+	}
+}
