@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/raftlog"
 )
@@ -104,6 +105,22 @@ func (l Log) Unclosed() (Segment, bool) {
 	}
 	sizeBytes, _ := newest.SizeBytes()
 	return newest, sizeBytes > 0 && l.has(newest.Name(IndexSuffix))
+}
+
+// IsContinuous finds out whether each segment ends where the next one begins. Compaction can leave gaps too. It reads
+// the tail of each segment but the newest.
+func (l Log) IsContinuous() evidence.Fact {
+	segments := l.Segments()
+	for i := 1; i < len(segments); i++ {
+		end, err := segments[i-1].endOffset()
+		if err != nil {
+			return evidence.Unknown("%s: %s", segments[i-1].Path(RecordsSuffix), disk.Reason(err))
+		}
+		if next, ok := segments[i].BaseOffset(); !ok || next != end {
+			return evidence.No()
+		}
+	}
+	return evidence.Yes()
 }
 
 // Epochs reads the leader epochs, oldest first. Kafka moves the first one forward when it deletes records. Errors are

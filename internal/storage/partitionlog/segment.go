@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/record"
 )
 
 // The suffixes of a segment's files.
@@ -33,14 +34,27 @@ func (s Segment) BaseOffset() (offset int64, ok bool) {
 }
 
 // SizeBytes asks the disk for the size of the segment's records.
-func (s Segment) SizeBytes() (int64, error) { return s.sizeOf(RecordsSuffix) }
-
-func (s Segment) sizeOf(suffix string) (int64, error) {
-	info, err := s.fsys.Stat(s.Path(suffix))
+func (s Segment) SizeBytes() (int64, error) {
+	info, err := s.fsys.Stat(s.Path(RecordsSuffix))
 	if err != nil {
 		return 0, err
 	}
 	return info.Size(), nil
+}
+
+// endOffset reads the offset after the segment's last record. An empty segment has none.
+func (s Segment) endOffset() (int64, error) {
+	sizeBytes, err := s.SizeBytes()
+	if err != nil {
+		return 0, err
+	}
+	file, err := s.fsys.Open(s.Path(RecordsSuffix))
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	last, err := record.LastBatch(file, sizeBytes)
+	return last.LastOffset + 1, err
 }
 
 // hasUntrimmedTimeIndex reports whether the time index still has the zeros that Kafka trims when it closes the file.

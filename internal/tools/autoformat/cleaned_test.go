@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -48,29 +49,42 @@ func (b *usedBroker) setTiered(value string) {
 
 // b-0 has segments at the offsets 0, 10 and 20.
 func TestReplicaThatMayLackRecordsGetsNoIDWhileAnotherBrokerLeads(t *testing.T) {
+	const (
+		first    = "d2/b-0/00000000000000000000"
+		second   = "d2/b-0/00000000000000000010"
+		fromZero = "0\n1\n0 0\n"
+	)
+	lose := func(files ...string) func(*usedBroker) { return func(b *usedBroker) { b.remove(files...) } }
+	keepOnly := func(offset int) func(*usedBroker) {
+		return func(b *usedBroker) { b.write(second+".log", string(batchesAt(offset, record.Entry{}))) }
+	}
 	for _, c := range []struct {
-		name        string
-		epochs      string // "none": there is no file
-		lostSegment bool   // the one at offset 0
-		isIntact    bool
+		name     string
+		epochs   string // "none": there is no file
+		accident func(*usedBroker)
+		isIntact bool
 	}{
-		{"only the id is lost", "0\n2\n0 0\n3 15\n", false, true},
-		{"after retention", "0\n2\n0 10\n3 15\n", true, true},
-		{"after a deletion of records, or compaction", "0\n1\n0 4\n", false, true},
-		{"with Windows line ends", "0\r\n1\r\n0 0\r\n", false, true},
-		{"the oldest segment is lost", "0\n2\n0 0\n3 15\n", true, false},
-		{"the epochs are lost", "none", false, false},
-		{"the epochs are empty", "", false, false},
-		{"the epochs are corrupt", "\x00\x00", false, false},
+		{"only the id is lost", "0\n2\n0 0\n3 15\n", lose(), true},
+		{"after retention", "0\n2\n0 10\n3 15\n", lose(first + ".log"), true},
+		{"after a deletion of records", "0\n1\n0 4\n", lose(), true},
+		{"with Windows line ends", "0\r\n1\r\n0 0\r\n", lose(), true},
+		{"the indexes are lost", fromZero, lose(first+".index", second+".index"), true},
+		{"compaction has kept the last record of a segment", fromZero, keepOnly(19), true},
+
+		{"the oldest segment is lost", "0\n2\n0 0\n3 15\n", lose(first + ".log"), false},
+		{"a later segment is lost", fromZero, lose(second + ".log"), false},
+		{"compaction has taken the last record of a segment", fromZero, keepOnly(18), false},
+		{"a segment cannot be read", fromZero, func(b *usedBroker) { b.fail("Open", second+".log", syscall.EIO) }, false},
+		{"the epochs are lost", "none", lose(), false},
+		{"the epochs are empty", "", lose(), false},
+		{"the epochs are corrupt", "\x00\x00", lose(), false},
 	} {
 		for _, leader := range []int32{2, metadata.NoLeader} {
 			eachStop(t, fmt.Sprint(c.name, "/leader ", leader), func(b *usedBroker) {
 				if c.epochs != "none" {
 					b.write(epochsOfB, c.epochs)
 				}
-				if c.lostSegment {
-					b.remove("d2/b-0/00000000000000000000.log")
-				}
+				c.accident(b)
 				b.startLeaderWith(leader)
 				var want map[string]string
 				if c.isIntact || leader == metadata.NoLeader {
