@@ -38,7 +38,7 @@ func TestBrokerViewStoresOnlyItsPartitions(t *testing.T) {
 		{moved: []int32{3, 0}, stored: []int32{0, 1, 3}, passes: 2},
 	} {
 		passes := 0
-		o, err := LoadBrokerView(1, func(l LogSink) error {
+		o, err := LoadBrokerView(1, nil, func(l LogSink) error {
 			passes++
 			return l.Replay(logWithReassignments(c.moved...), math.MaxInt64)
 		})
@@ -56,9 +56,21 @@ func TestBrokerViewStoresOnlyItsPartitions(t *testing.T) {
 	}
 }
 
+func TestBrokerViewKnowsOnlyTheTiersOfNamedTopics(t *testing.T) {
+	feed := func(l LogSink) error { return l.Replay(logWithReassignments(), math.MaxInt64) }
+	named, err := LoadBrokerView(1, map[string]bool{"a": true, "b": true}, feed)
+	if err != nil || !named.View.IsTiered("a").IsYes() || !named.View.IsTiered("b").IsNo() {
+		t.Errorf("a is tiered, and b is not, but got %v and %v: %v", named.View.IsTiered("a"), named.View.IsTiered("b"), err)
+	}
+	other, err := LoadBrokerView(1, map[string]bool{"b": true}, feed)
+	if err != nil || !other.View.IsTiered("a").IsUnknown() {
+		t.Errorf("a was not named, but got %v: %v", other.View.IsTiered("a"), err)
+	}
+}
+
 func TestBrokerViewRefusesALogThatChangesBetweenThePasses(t *testing.T) {
 	moved := int32(1)
-	_, err := LoadBrokerView(1, func(l LogSink) error {
+	_, err := LoadBrokerView(1, nil, func(l LogSink) error {
 		moved++
 		return l.Replay(logWithReassignments(moved), math.MaxInt64)
 	})
@@ -76,7 +88,7 @@ func TestBrokerViewOfPartitionsOutOfOrder(t *testing.T) {
 		entryFor(&record.Partition{TopicID: topic, PartitionID: 0, Replicas: []int32{2}}),
 		entryFor(&record.Partition{TopicID: topic, PartitionID: 1, Replicas: []int32{2}}),
 	)
-	o, err := LoadBrokerView(1, func(l LogSink) error { return l.Replay(log, math.MaxInt64) })
+	o, err := LoadBrokerView(1, nil, func(l LogSink) error { return l.Replay(log, math.MaxInt64) })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -100,7 +100,7 @@ func (l *TolerantLoader) LoadSnapshot(in io.Reader, file string, id raft.Snapsho
 	filter := l.filter
 	*l = *NewTolerantLoader()
 	if filter != nil {
-		l.filter = newBrokerFilter(filter.broker, filter.gained)
+		l.filter = newBrokerFilter(filter.broker, filter.topics, filter.gained)
 	}
 	l.end = raft.EpochEnd{Epoch: id.Epoch, EndOffset: id.EndOffset}
 	batches := record.NewBatchReader(in)

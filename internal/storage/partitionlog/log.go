@@ -33,14 +33,15 @@ func List(fsys disk.FS, path string) (Log, error) {
 	return Log{fsys: fsys, path: path, entries: entries}, nil
 }
 
-// ShowsEachKindOfFile reports whether a partition has its topic id and a segment. It is quicker than List, because it
-// stops reading as soon as it has seen them. After false, only List can tell whether a file is missing.
+// ShowsEachKindOfFile reports whether a partition has its topic id, its leader epochs and a segment. It is quicker than
+// List, because it stops reading as soon as it has seen them. After false, only List can tell whether one is missing.
 func ShowsEachKindOfFile(path string) bool {
-	var hasTopicID, hasSegment bool
+	var hasTopicID, hasEpochs, hasSegment bool
 	for name := range disk.Names(path) {
 		hasTopicID = hasTopicID || name == TopicIDName
+		hasEpochs = hasEpochs || name == EpochsName
 		hasSegment = hasSegment || strings.HasSuffix(name, RecordsSuffix)
-		if hasTopicID && hasSegment {
+		if hasTopicID && hasEpochs && hasSegment {
 			return true
 		}
 	}
@@ -48,11 +49,17 @@ func ShowsEachKindOfFile(path string) bool {
 }
 
 func (l Log) has(name string) bool {
-	return slices.ContainsFunc(l.entries, func(e fs.DirEntry) bool { return e.Name() == name })
+	_, found := slices.BinarySearchFunc(l.entries, name, func(e fs.DirEntry, name string) int {
+		return strings.Compare(e.Name(), name)
+	})
+	return found
 }
 
 // HasTopicID reports whether the partition has the file TopicIDName.
 func (l Log) HasTopicID() bool { return l.has(TopicIDName) }
+
+// HasEpochs reports whether the partition has the file EpochsName.
+func (l Log) HasEpochs() bool { return l.has(EpochsName) }
 
 // HasSegment also counts a segment that Kafka was replacing, which Segments leaves out. It may be the partition's only
 // one.

@@ -62,10 +62,11 @@ func (o *Outline) load(log openedLog) error {
 	return nil
 }
 
-// ReadBroker is ReadOutline for one broker. The partitions of other brokers take almost no memory.
-func ReadBroker(fsys disk.FS, path string, broker int32) (o BrokerOutline, err error) {
+// ReadBroker is ReadOutline for one broker. The partitions of other brokers take almost no memory. topics is that of
+// metadata.LoadBrokerView.
+func ReadBroker(fsys disk.FS, path string, broker int32, topics map[string]bool) (o BrokerOutline, err error) {
 	err = readTolerantly(fsys, path, func(log openedLog) error {
-		loaded, err := metadata.LoadBrokerView(broker, log.feed)
+		loaded, err := metadata.LoadBrokerView(broker, topics, log.feed)
 		o = BrokerOutline{BrokerOutline: loaded, EndOffset: int64(log.recovered.LogEnd)}
 		o.Skipped.What = cmp.Or(o.Skipped.What, log.Ignored)
 		return err

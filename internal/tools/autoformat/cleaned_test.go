@@ -43,8 +43,10 @@ func (b *usedBroker) startSession() {
 	b.replay(&record.RegisterBroker{Version: 3, BrokerID: 1, LogDirs: b.ids})
 }
 
-func (b *usedBroker) setTiered(value string) {
-	b.replay(&record.Config{ResourceType: config.OfTopic, ResourceName: "b", Name: "remote.storage.enable", Value: &value})
+func (b *usedBroker) setTiered(value string) { b.replay(tieredRecord(value)) }
+
+func tieredRecord(value string) *record.Config {
+	return &record.Config{ResourceType: config.OfTopic, ResourceName: "b", Name: "remote.storage.enable", Value: &value}
 }
 
 // b-0 has segments at the offsets 0, 10 and 20.
@@ -267,10 +269,9 @@ func TestTieredPartitionWithoutItsEpochs(t *testing.T) {
 }
 
 func TestEachOfferOfTopicIDsNamesThePartitions(t *testing.T) {
-	const combined = "process.roles=broker,controller\nlisteners=PLAINTEXT://n1:9092,C://n1:9093"
 	for want, settings := range map[string]string{
-		"knows no other controller":          combined + "\n" + onlyItself,
-		"cannot elect other leaders without": combined + "\ncontroller.quorum.voters=1@n1:9093",
+		"knows no other controller":          combinedRoles + "\n" + onlyItself,
+		"cannot elect other leaders without": combinedRoles + "\ncontroller.quorum.voters=1@n1:9093",
 		"cannot ask the leader":              withoutLogin,
 		"waits for a leader":                 "",
 	} {

@@ -49,7 +49,8 @@ func (h *randomHistory) next(faulty bool) record.Record {
 	case h.oneIn(12):
 		return &record.ClearELR{TopicName: name}
 	case h.oneIn(12):
-		return &record.Config{ResourceType: config.OfTopic, ResourceName: name, Name: "retention.ms", Value: new("1")}
+		key := []string{"preallocate", "remote.storage.enable"}[h.random.IntN(2)]
+		return &record.Config{ResourceType: config.OfTopic, ResourceName: name, Name: key, Value: new("true")}
 	case topic.Partitions == 0 || h.oneIn(4):
 		return h.creation(topic.ID, topic.Partitions)
 	}
@@ -149,7 +150,7 @@ func TestPartialImageGivesTheVerdictOfTheWholeOne(t *testing.T) {
 		h := randomHistory{usedBroker: new(*b), random: rand.New(rand.NewPCG(seed, 0))}
 		h.image = b.image.Clone()
 		h.save()
-		partial := readOwnLog(disks["intact"], 1)
+		partial := readOwnLog(disks["intact"], 1, map[string]bool{"a": true, "b": true})
 		must(t, partial.err)
 		whole := readWholeLog(t, b.path("m"))
 		if got, want := readableByGuards(partial), readableByGuards(whole); !reflect.DeepEqual(got, want) {
@@ -181,5 +182,8 @@ func readWholeLog(t *testing.T, dir string) ownLog {
 // readableByGuards returns all that a verdict or a warning can depend on.
 func readableByGuards(log ownLog) []any {
 	view, _ := log.view.Get()
-	return []any{log.exists, log.end, log.skipped, view.Registration(), view.Brokers(), replicasOf(view)}
+	return []any{
+		log.exists, log.end, log.skipped, view.Registration(), view.Brokers(), replicasOf(view),
+		view.IsTiered("a"), view.IsTiered("b"),
+	}
 }

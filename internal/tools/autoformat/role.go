@@ -17,7 +17,7 @@ func (n *formattedNode) warnOfLostBrokerRole() {
 	if !hasRegisteredBroker(n.dirs.MetadataDir, id) {
 		return
 	}
-	view, known := readOwnLog(n.dirs, id).current()
+	view, known := readOwnLog(n.dirs, id, nil).current()
 	if !known {
 		return
 	}
