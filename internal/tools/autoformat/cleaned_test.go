@@ -127,6 +127,23 @@ func TestReplicaThatIsLeftToKafka(t *testing.T) {
 		b.upgradeKafka()
 		b.expectIDs(writing(b.online()), "nothing", nil)
 	})
+	eachStop(t, "not if the leader's log has records of a newer Kafka", func(b *usedBroker) {
+		b.startLeaderWith(2).last = newerChange // the broker would wait for good
+		b.expectIDs(writing(b.online()), "nothing\nthese partitions may lack old records[^\n]*cannot read", withIDOfB)
+	})
+	eachStop(t, "a run that waits or fails does not say that Kafka fetches it", func(b *usedBroker) {
+		b.startSession()
+		b.startLeaderWith(1)
+		for want, isDry := range map[string]bool{"waiting": true, "error": false} {
+			o := writing(b.online())
+			o.DryRun = isDry
+			r, err := Run(b.t.Context(), o)
+			matches(b.t, textOf(r, err), want)
+			if len(r.Notes) > 0 {
+				b.t.Errorf("%s has the notes %q", want, r.Notes)
+			}
+		}
+	})
 	eachStop(t, "by the operator, because the command cannot ask", func(b *usedBroker) {
 		b.assign("b", b.ids[1], 1, 2)
 		b.remove("d1/a-0/partition.metadata")
@@ -188,6 +205,20 @@ func TestTopicIDWaitsForTheOldSession(t *testing.T) {
 		o.AcceptLostReplicas = true
 		b.expectIDs(o, "nothing$", withIDOfB)
 	})
+	eachStop(t, "nor after an earlier run with that option", func(b *usedBroker) {
+		b.startSession()
+		b.startLeaderWith(1)
+		b.expectIDs(b.accepting(), "nothing", nil)
+		b.expectIDs(writing(b.online()), "nothing$", withIDOfB)
+	})
+	eachStop(t, "nor with that option, if only the leader has the ids", func(b *usedBroker) {
+		b.startSession()
+		b.startLeaderWith(1)
+		b.remove("m")
+		o := writing(b.online())
+		o.AcceptLostReplicas = true
+		b.expectIDs(o, "joined", withIDOfB)
+	})
 	eachStop(t, "not while the broker runs", func(b *usedBroker) {
 		b.startSession()
 		b.startLeaderWith(1)
@@ -214,6 +245,28 @@ func TestTopicIDsNeverWaitForAnElection(t *testing.T) {
 			if waited := time.Since(begin); waited > 0 {
 				b.t.Errorf("the run has waited for %v", waited)
 			}
+		})
+	}
+}
+
+// A repeated run finds the ids, and names no partition.
+func TestWarningWithoutALeaderNamesAllPartitions(t *testing.T) {
+	const undo = `before this broker starts\. `
+	for name, c := range map[string]struct{ settings, advice string }{
+		"broker":        {"", undo + "Otherwise"},
+		"combined node": {combinedRoles, undo + "If the quorum needs this node, [^.]*copy these partitions from it"},
+	} {
+		eachStop(t, name, func(b *usedBroker) {
+			b.set(c.settings)
+			list := fmt.Sprintln("0\n", shown+2)
+			for i := range shown + 2 {
+				topic := fmt.Sprintf("t%02d", i)
+				b.assign(topic, b.ids[0], 1, 2)
+				b.write("d1/"+topic+"-0/00000000000000000000.log", "records")
+				list += topic + " 0 7\n"
+			}
+			b.write("d1/"+highWatermarksName, list)
+			b.expect(writing(b.online()), `nothing\n.*who leads them: t00-0, [^(]*, t11-0 \(.*`+c.advice)
 		})
 	}
 }
