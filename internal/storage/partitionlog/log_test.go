@@ -1,0 +1,127 @@
+package partitionlog
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/record"
+)
+
+const (
+	at0  = "00000000000000000000"
+	at10 = "00000000000000000010"
+	at20 = "00000000000000000020"
+)
+
+// files has the content of a directory's files, by their names.
+type files map[string]string
+
+func (f files) write(t *testing.T) (dir string) {
+	dir = t.TempDir()
+	for name, content := range f {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func (f files) list(t *testing.T) Log {
+	log, err := List(disk.OS, f.write(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return log
+}
+
+// batch has the offsets from first to last.
+func batch(first, last int64) string {
+	return string(record.AppendBatch(nil, record.BatchHeader{BaseOffset: first}, make([]record.Entry, last-first+1)...))
+}
+
+func TestHasSegment(t *testing.T) {
+	for _, c := range []struct {
+		name, content string
+		want          bool
+	}{
+		{at0 + ".log", "", true},
+		{at0 + ".log.swap", "records", true},
+		{at0 + ".log.deleted", "", true},
+		{at0 + ".log.deleted", "records", false},
+		{at0 + ".log.cleaned", "records", false},
+		{at0 + ".index.deleted", "", false},
+	} {
+		if got := (files{c.name: c.content}).list(t).HasSegment(); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
+// The quick look must never pass a partition in which the listing would miss a file.
+func TestShowsEachKindOfFile(t *testing.T) {
+	whole := files{TopicIDName: "", EpochsName: "", at10 + ".log": ""}
+	if !ShowsEachKindOfFile(whole.write(t)) {
+		t.Error("a whole partition has not passed")
+	}
+	for name := range whole {
+		rest := maps.Clone(whole)
+		delete(rest, name)
+		rest[at0+".log.deleted"] = "records"
+		log := rest.list(t)
+		if ShowsEachKindOfFile(log.path) || (log.HasTopicID() && log.HasEpochs() && log.HasSegment()) {
+			t.Errorf("a partition without %s has passed", name)
+		}
+	}
+}
+
+func TestIsContinuous(t *testing.T) {
+	for name, c := range map[string]struct {
+		first string // the segment before the one at offset 10
+		yes   bool
+		no    bool
+	}{
+		"whole":                 {first: batch(0, 3) + batch(4, 9), yes: true},
+		"a gap within":          {first: batch(0, 3) + batch(8, 9), yes: true},
+		"a gap at the end":      {first: batch(0, 8), no: true},
+		"an overlap":            {first: batch(0, 10), no: true},
+		"empty":                 {first: ""},
+		"the last batch is cut": {first: batch(0, 3) + batch(4, 9)[:70]},
+	} {
+		// A crash may have cut the newest segment, which Kafka recovers.
+		got := files{at0 + ".log": c.first, at10 + ".log": batch(10, 19), at20 + ".log": "cut"}.list(t).IsContinuous()
+		if got.IsYes() != c.yes || got.IsNo() != c.no {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+func TestTopicIDReadsWhatWasEncoded(t *testing.T) {
+	want := uuid.UUID{1, 2, 3}
+	got, known := TopicID(disk.OS, files{TopicIDName: string(EncodeTopicID(want))}.write(t)).Get()
+	if !known || got != want {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestReadOffsetCheckpoint(t *testing.T) {
+	for text, want := range map[string]map[string]bool{
+		"":                          {},
+		"0\n0\n":                    {},
+		"0\n2\na 0 7\nb.c-1 12 0\n": {"a-0": true, "b.c-1-12": false},
+		"0\r\n1\r\na 0 7\r\n":       {"a-0": true},
+		"0\n2\na 0 7\n":             nil,
+		"0\n1\na 0":                 nil,
+	} {
+		path := filepath.Join(files{HighWatermarksName: text}.write(t), HighWatermarksName)
+		read, err := ReadOffsetCheckpoint(disk.OS, path)
+		got, known := read.Get()
+		if err != nil || known != (want != nil) || !maps.Equal(got.AboveZero, want) {
+			t.Errorf("%q: got %v, %v", text, read, err)
+		}
+	}
+}
