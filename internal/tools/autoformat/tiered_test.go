@@ -19,7 +19,7 @@ const (
 		`partition has lost all replicas" in docs/replace-a-disk.md\n`
 	mountFirst     = `check that all disks are mounted and in log.dirs[^\n]*\n`
 	giveUpSegments = `only to give up the remote segments too, run: [^\n]*--accept-lost-replicas\na run that waits [^\n]*`
-	waitsForTiered = `error.*the replicas of broker 1, [^\n]* have no other replica: b-0\n`
+	waitsForTiered = `error.*the replicas of broker 1, [^\n]* Kafka would delete all remote segments of b-0\n`
 	waitsForDisk   = waitsForTiered + mountFirst + segmentsOfB + giveUpSegments + `\nto wait longer[^\n]*$`
 )
 
