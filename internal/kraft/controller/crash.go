@@ -162,7 +162,7 @@ func (d *Draft) findShortage(suspect int32, outlived func(int32) bool) (shortage
 		if p.Replicas.Len() == 1 || !p.ISR.Contains(suspect) {
 			continue
 		}
-		s := shortage{needed: max(minWitnesses, d.rulesOf(topic).minInSync)}
+		s := shortage{needed: max(minWitnesses, d.rulesOf(topic).minInSyncOf(p))}
 		for i := range p.ISR.Len() {
 			if id := p.ISR.At(i); id != suspect && !p.Adding.Contains(id) && d.active(id, p.Directory(id)) {
 				s.members++

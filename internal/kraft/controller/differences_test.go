@@ -204,26 +204,29 @@ func TestRemovedLastKnownLeader(t *testing.T) {
 }
 
 // TestRemovedReplicaIsNotEligible: in Kafka, broker 2 stays in the ELR, and wins a clean election with an empty log.
-// It uses partition 1, because the replicas of partition 0 limit min.insync.replicas, and so Kafka clears that ELR too.
+// It is an adding replica of a cancelled reassignment. Broker 3 stays out of sync, or the ELR would be cleared anyway.
 func TestRemovedReplicaIsNotEligible(t *testing.T) {
 	w, topic := newEligibleWorld(t)
-	second := topicOf(1, 2, 3)[1].(*record.Partition)
-	second.PartitionID = 1
-	w.append([]record.Record{second})
+	growing := topicOf(1, 3, 2, 4)[1].(*record.Partition)
+	growing.ISR, growing.AddingReplicas = []int32{1, 3, 2}, []int32{2, 4}
+	w.append([]record.Record{growing})
 	move := func(replicas ...int32) {
-		if code, text := w.reassign("t1", 1, replicas, true); code != 0 {
+		if code, text := w.reassign("t1", 0, replicas, true); code != 0 {
 			t.Fatalf("to %v: error %d, %q", replicas, code, text)
 		}
 	}
 	w.setFenced(true, 3, 2)
-	move(1)
-	if p, _ := w.c.Image().Partition(topic, 1); p.Replicas != metadata.BrokersOf(1) || p.ELR.Len() > 0 {
+	if p := w.partition(topic); p.ELR != metadata.BrokersOf(2) {
+		t.Fatalf("before the cancellation: ELR %v", p.ELR.IDs())
+	}
+	move()
+	if p := w.partition(topic); p.Replicas != metadata.BrokersOf(1, 3) || p.ELR.Len() > 0 {
 		t.Fatalf("replicas %v, ELR %v", p.Replicas.IDs(), p.ELR.IDs())
 	}
 	w.setFenced(false, 2)
-	move(1, 2)
+	move(1, 3, 2)
 	w.setFenced(true, 1)
-	if p, _ := w.c.Image().Partition(topic, 1); p.Leader != noLeader {
+	if p := w.partition(topic); p.Leader != noLeader {
 		t.Errorf("broker %d leads", p.Leader)
 	}
 }

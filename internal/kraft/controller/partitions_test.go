@@ -170,7 +170,9 @@ func TestMinInSync(t *testing.T) {
 			w.c.cfg.Settings = serverProperties(t, "min.insync.replicas=5")
 			w.append(topicOf(1, 2, 3, 4, 5))
 			w.append(test.records)
-			if got := w.c.draft(0).rulesOf(uuid.UUID{0: 1, 1: 1}).minInSync; got != test.want {
+			topic := uuid.UUID{0: 1, 1: 1}
+			p := w.partition(topic)
+			if got := w.c.draft(0).rulesOf(topic).minInSyncOf(&p); got != test.want {
 				t.Errorf("got %d, want %d", got, test.want)
 			}
 		})

@@ -299,7 +299,7 @@ func (w *world) checkRunning() {
 		w.fail("all nodes run, but %s has no leader", name)
 	}
 	for p := range w.committedPartitions() {
-		if w.inSync(p) != w.replicas {
+		if w.inSync(p) != w.assignedReplicas(p) {
 			w.fail("all nodes run, but %s has the ISR %v of %v", p.name, p.ISR.IDs(), p.Replicas.IDs())
 		}
 	}

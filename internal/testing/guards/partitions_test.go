@@ -57,7 +57,8 @@ func (w *world) createTopics(l *leadership) {
 		}
 		return ids
 	}
-	w.createTopic(l, "orders", assignment(0), assignment(1))
+	ofOrders := func(number int) []int32 { return assignment(number)[:w.replicas-w.fewerReplicas[number]] }
+	w.createTopic(l, "orders", ofOrders(0), ofOrders(1))
 	w.createTopic(l, "events", assignment(2))
 	minimum := func(kind int8, resource string, count int) {
 		value := fmt.Sprint(count)

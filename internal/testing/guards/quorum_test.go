@@ -258,6 +258,7 @@ func (w *world) appendDraft(l *leadership, d *controller.Draft) {
 	}
 	if entries != nil {
 		w.appendBatch(l, &batch{voters: l.node.log().last().voters, image: l.controller.Image().Clone()}, entries)
+		w.clearELRsEarly(l)
 	}
 }
 

@@ -36,6 +36,11 @@ type shape struct {
 	strictBroker int32 // only this broker has minISR, in its file or for itself, and the others have 1; 0: all have it
 	elr          bool  // eligible leader replicas
 	kafka39      bool  // the nodes have the files and responses of Kafka 3.9
+
+	// The two partitions of the topic orders lack so many replicas. The topic then has partitions of different sizes.
+	fewerReplicas [2]int
+	// As in Kafka 4.4.0, the controller limits min.insync.replicas by the replicas of a topic's partition 0.
+	limitedByFirst bool
 }
 
 const firstBroker = 11

@@ -60,19 +60,28 @@ func (d *Difference) fencesAgain(t *Twin) bool {
 		sameRecords(d.ours, t.directoryRecords(d.before, *q))
 }
 
-// losesAfterwards: both begin with the same records. Kafka then decides on the directories as if it had not written
-// them, and may leave a leader in a lost directory. We decide on the state after them.
+// losesAfterwards: both begin with the same records, apart from the intended differences in a partition. Kafka then
+// decides on the directories as if it had not written them, and may leave a leader in a lost directory. We decide on
+// the state after them.
 func (d *Difference) losesAfterwards(t *Twin) bool {
 	q, ok := d.request.(*kmsg.BrokerHeartbeatRequest)
 	if !ok || len(q.OfflineLogDirs) == 0 || !d.sameResponse() {
 		return false
 	}
 	shared := len(d.Step.Records) - len(t.directoryRecords(d.before, *q))
-	if shared < 0 || shared > len(d.ours) {
+	if shared < 0 {
 		return false
 	}
-	first := d.Step.Records[:shared]
-	return sameRecords(d.ours[:shared], first) && sameRecords(d.ours[shared:], t.directoryRecords(d.after(first), *q))
+	first := *d
+	first.Step.Records = d.Step.Records[:shared]
+	for end := range len(d.ours) + 1 {
+		first.ours = d.ours[:end]
+		beginsAlike := first.same() || first.partitionReasons(t) != nil
+		if beginsAlike && sameRecords(d.ours[end:], t.directoryRecords(d.after(first.ours), *q)) {
+			return true
+		}
+	}
+	return false
 }
 
 // places: we decide exactly as if those brokers were fenced, with the same random numbers.

@@ -27,6 +27,7 @@ var intendedInPartition = []struct {
 	{"eligible leader replicas can lead after they were turned off", (*change).leftOver},
 	{"the last known leader is from the last ISR, also after the feature was off", (*change).lastKnownLeader},
 	{"a new controller elects the leaders that are missing", (*change).finishes},
+	{"a partition's own replicas limit its min.insync.replicas", (*change).hasOwnMinimum},
 	{"a replica that is removed, or added again, is not eligible", (*change).dropsEligible},
 }
 
@@ -58,10 +59,13 @@ partitions:
 			continue
 		}
 		for _, why := range intendedInPartition {
-			if want, ok := why.want(&c); ok && c.withEpochs(c.withoutMoved(want)) == ours {
+			if want, ok := why.want(&c); ok && c.withEpochs(c.withoutMoved(c.withOwnMinimum(want))) == ours {
 				reasons = append(reasons, why.reason)
-				if r, ok := response.(*kmsg.ElectLeadersResponse); ok && ours == *old {
-					c.failElection(r)
+				switch r := response.(type) {
+				case *kmsg.ElectLeadersResponse:
+					c.correctElection(r, ours)
+				case *kmsg.AlterPartitionResponse:
+					c.correctEpoch(r, ours)
 				}
 				continue partitions
 			}
@@ -74,16 +78,31 @@ partitions:
 	return reasons
 }
 
-// failElection corrects Kafka's response, in which any change of the partition counts as an election.
-func (c *change) failElection(r *kmsg.ElectLeadersResponse) {
+// correctElection corrects Kafka's response, in which any change of the partition counts as an election.
+func (c *change) correctElection(r *kmsg.ElectLeadersResponse, ours metadata.Partition) {
 	code, text := kerr.PreferredLeaderNotAvailable.Code, "The preferred leader was not available."
 	if c.request.(*kmsg.ElectLeadersRequest).ElectionType == 1 {
 		code, text = kerr.EligibleLeadersNotAvailable.Code, "Eligible topic partition leaders are not available."
 	}
 	for _, topic := range r.Topics {
 		for i := range topic.Partitions {
-			if p := &topic.Partitions[i]; topic.Topic == c.topic.Name && p.Partition == c.old.ID {
+			switch p := &topic.Partitions[i]; {
+			case topic.Topic != c.topic.Name || p.Partition != c.old.ID:
+			case ours == c.old:
 				p.ErrorCode, p.ErrorMessage = code, &text
+			case p.ErrorCode == code:
+				p.ErrorCode, p.ErrorMessage = 0, nil
+			}
+		}
+	}
+}
+
+// correctEpoch corrects Kafka's response, in case only one controller has changed the partition.
+func (c *change) correctEpoch(r *kmsg.AlterPartitionResponse, ours metadata.Partition) {
+	for _, topic := range r.Topics {
+		for i := range topic.Partitions {
+			if p := &topic.Partitions[i]; topic.TopidID == c.topic.ID && p.Partition == c.old.ID && p.ErrorCode == 0 {
+				p.PartitionEpoch = ours.Epoch
 			}
 		}
 	}
@@ -127,7 +146,7 @@ func (c *change) reassignsAgain() (metadata.Partition, bool) {
 		directories = append(directories, cmp.Or(c.old.Directory(id), c.theirs.Directory(id)))
 	}
 	p.Directories = metadata.DirectoriesOf(directories...)
-	if p.ELR = sorted(minus(join(c.old.ELR, c.old.ISR), p.ISR)); !c.withELR() || p.ISR.Len() >= c.minInSync() {
+	if p.ELR = sorted(minus(join(c.old.ELR, c.old.ISR), p.ISR)); !c.withELR() || c.commits(p) {
 		p.ELR = none
 	}
 	if !p.ISR.Contains(p.Leader) || !canLead(c.image, &p, p.Leader) { // Kafka can leave a leader in a lost directory
@@ -188,11 +207,7 @@ func (c *change) leftOver() (metadata.Partition, bool) {
 	p := c.theirs
 	if p.ELR = none; c.old.ISR == none && p.Leader == metadata.NoLeader {
 		p.ELR = c.old.ELR
-		if q, ok := c.request.(*kmsg.BrokerRegistrationRequest); ok {
-			if old := c.before.Broker(q.BrokerID); old == nil || old.Epoch != q.PreviousBrokerEpoch {
-				p.ELR = cmp.Or(p.ELR.Without(q.BrokerID), p.ELR)
-			}
-		}
+		p.ELR = cmp.Or(minus(p.ELR, c.crashed()), p.ELR)
 		if p.Leader = c.firstLeader(&p, p.ELR); p.Leader != metadata.NoLeader {
 			p.ISR, p.ELR = metadata.BrokersOf(p.Leader), none
 		}
@@ -232,6 +247,39 @@ func (c *change) finishes() (metadata.Partition, bool) {
 	return p, c.request == nil && c.theirs == c.old && c.old.Leader == metadata.NoLeader && p.Leader != metadata.NoLeader
 }
 
+// hasOwnMinimum: withOwnMinimum is the only difference, or the first one.
+func (c *change) hasOwnMinimum() (metadata.Partition, bool) {
+	return c.theirs, c.withOwnMinimum(c.theirs) != c.theirs
+}
+
+// withOwnMinimum decides on the ELR again, if the ISR is large enough for only one of the two controllers. Kafka 4.4.0
+// limits min.insync.replicas by the replicas that partition 0 had before the request. We limit it by those that the
+// partition has afterwards.
+func (c *change) withOwnMinimum(p metadata.Partition) metadata.Partition {
+	first, _ := c.before.Partition(c.topic.ID, 0)
+	commitsForKafka := p.ISR.Len() >= min(c.configuredMinInSync(), first.Replicas.Len())
+	// The election of a replica outside the ISR sets the ELR, whatever the minimum is.
+	isUnclean := p.Recovering && p.Leader != metadata.NoLeader && !c.old.ISR.Contains(p.Leader)
+	switch {
+	case !c.withELR() || c.old.ISR == none || isUnclean || c.commits(p) == commitsForKafka:
+	case c.commits(p):
+		p.ELR = none
+	default:
+		p.ELR = sorted(minus(join(c.old.ELR, c.old.ISR), join(p.ISR, c.crashed())))
+	}
+	return p
+}
+
+// crashed returns the broker that registers with this request, unless it has shut down cleanly.
+func (c *change) crashed() metadata.Brokers {
+	if q, ok := c.request.(*kmsg.BrokerRegistrationRequest); ok {
+		if old := c.before.Broker(q.BrokerID); old == nil || old.Epoch != q.PreviousBrokerEpoch {
+			return metadata.BrokersOf(q.BrokerID)
+		}
+	}
+	return none
+}
+
 // dropsEligible: withoutMoved is the only difference.
 func (c *change) dropsEligible() (metadata.Partition, bool) {
 	return c.theirs, c.withoutMoved(c.theirs) != c.theirs
@@ -268,9 +316,9 @@ func (c *change) configuredMinInSync() int {
 	return n
 }
 
-func (c *change) minInSync() int {
-	first, _ := c.before.Partition(c.topic.ID, 0)
-	return min(c.configuredMinInSync(), first.Replicas.Len())
+// commits reports whether the ISR is large enough for the partition's leader to commit records.
+func (c *change) commits(p metadata.Partition) bool {
+	return p.ISR.Len() >= min(c.configuredMinInSync(), p.Replicas.Len())
 }
 
 // firstLeader returns the first replica among the candidates that can lead, or NoLeader.

@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/google/uuid"
@@ -59,6 +60,44 @@ func TestReassignmentExcuseIsExact(t *testing.T) {
 		err := twin.explain(&Difference{Step: step, request: q, before: before, ours: records(ours)})
 		if (err == nil) != (reason == "") {
 			t.Errorf("%q: %v", reason, err)
+		}
+	}
+}
+
+// TestMinimumExcuseIsExact: partition 0 has one replica, and broker 2 leaves the ISR of partition 1, which has three.
+func TestMinimumExcuseIsExact(t *testing.T) {
+	var twin Twin
+	if err := twin.start(NewCluster(features.LatestKafka, "min.insync.replicas=2")); err != nil {
+		t.Fatal(err)
+	}
+	of, id := metadata.BrokersOf, uuid.UUID{1}
+	state := func(number int32, replicas, isr, elr metadata.Brokers) metadata.Partition {
+		return metadata.Partition{
+			ID: number, Leader: 1, Replicas: replicas, ISR: isr, ELR: elr,
+			Directories: metadata.DirectoriesOf(make([]uuid.UUID, replicas.Len())...),
+		}
+	}
+	old, before := state(1, of(1, 2, 3), of(1, 2), none), metadata.NewImage()
+	err := errors.Join(
+		before.Replay(&record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(features.LatestKafka)}, 0),
+		before.Replay(&record.FeatureLevel{Name: metadata.EligibleReplicasFeature, FeatureLevel: 1}, 1),
+		before.Replay(&record.Topic{Name: "t", TopicID: id}, 2),
+		before.SetPartition(id, state(0, of(1), of(1), none)), before.SetPartition(id, old))
+	if err != nil {
+		t.Fatal(err)
+	}
+	records := func(elr metadata.Brokers) [][]byte {
+		c, _ := old.ChangeTo(new(state(1, old.Replicas, of(1), elr)), id, 2, new(metadata.ListMemory))
+		value, err := c.AppendValue(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return [][]byte{value}
+	}
+	step := Step{Key: -1, Records: records(none)}
+	for elr, isExcused := range map[metadata.Brokers]bool{of(2): true, of(3): false, of(2, 3): false} {
+		if err := twin.explain(&Difference{Step: step, before: before, ours: records(elr)}); (err == nil) != isExcused {
+			t.Errorf("ELR %v: %v", elr.IDs(), err)
 		}
 	}
 }

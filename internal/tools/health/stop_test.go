@@ -20,6 +20,10 @@ func TestCanStop(t *testing.T) {
 		return cluster{voters: three, brokers: brokers, down: down, partitions: []Partition{p}}
 	}
 	full := partition(brokers, brokers, 0)
+	second := func(p Partition) Partition {
+		p.ID = 1
+		return p
+	}
 	unasked := func(v *View) { v.Node(6).File = unreadFile }
 	unreadTopic := partition(brokers, ids(4, 5), NotSet)
 	unreadTopic.MinISR = evidence.Value[int]{}
@@ -85,9 +89,14 @@ func TestCanStop(t *testing.T) {
 		"no replica to spare": {
 			cluster: with(partition(ids(4, 5), ids(4, 5), 0)), id: 4, warning: "refuse acks=all"},
 		"none to spare, and one is missing": {cluster: with(partition(brokers, ids(4, 5), 3)), id: 4, no: "below"},
-		"a broker cannot be asked":          {cluster: with(full), change: unasked, id: 4, no: "--min-insync-replicas"},
-		"the operator knows its file":       {cluster: with(full), change: unasked, id: 4, assumed: 2},
-		"the operator is wrong":             {cluster: with(full, 5), id: 4, assumed: 1, no: "below"},
+		"a smaller partition 0 lowers no minimum": {id: 4, no: "below", cluster: cluster{voters: three, brokers: brokers,
+			partitions: []Partition{partition(ids(6), ids(6), 2), second(partition(brokers, ids(4, 5), 2))}}},
+		"a larger partition 0 raises no minimum": {id: 4, warning: "1 partition (t-1) with no more replicas",
+			cluster: cluster{voters: three, brokers: brokers,
+				partitions: []Partition{partition(brokers, brokers, 2), second(partition(ids(4, 5), ids(4, 5), 2))}}},
+		"a broker cannot be asked":    {cluster: with(full), change: unasked, id: 4, no: "--min-insync-replicas"},
+		"the operator knows its file": {cluster: with(full), change: unasked, id: 4, assumed: 2},
+		"the operator is wrong":       {cluster: with(full, 5), id: 4, assumed: 1, no: "below"},
 		"a stale broker could be elected": {cluster: with(partition(brokers, brokers, 1), 5), id: 4,
 			no: "broker 5 fetches no metadata, but is not fenced and may lead 1 partition (t-0): stop or repair"},
 		"the stale broker is in no ISR": {cluster: with(partition(brokers, ids(4, 6), 1), 5), id: 4},
