@@ -72,7 +72,7 @@ func (w *world) apply(a accident) {
 	case filesRemoved:
 		w.stopNode(n, a.variant)
 		n.removeAllButProperties()
-	case topicRecreated, reassignedAndBack, replicaRemoved, topicIDRemoved, segmentsRemoved, dataDiskGone:
+	case topicRecreated, reassignedAndBack, replicaRemoved, topicIDRemoved, segmentsRemoved, lineErased, dataDiskGone:
 		w.applyToPartition(a, n)
 	case votersLost:
 		for _, n := range w.controllers() {
@@ -103,6 +103,8 @@ func (w *world) applyToPartition(a accident, n *node) {
 	case a.kind == topicIDRemoved:
 		w.stopNode(n, a.variant)
 		n.removeTopicID(p)
+	case a.kind == lineErased:
+		w.eraseReplica(p, n)
 	case a.kind == segmentsRemoved:
 		w.stopNode(n, a.variant)
 		w.removeSegments(p, n)

@@ -163,6 +163,21 @@ func (w *world) removeReplica(p partition, n *node) {
 	}
 }
 
+// eraseReplica is a job that deletes a partition of a running broker. Kafka exits when it notices that, and first
+// writes the high watermarks without the partition.
+func (w *world) eraseReplica(p partition, n *node) {
+	v := n.volumeOf(p)
+	if v == nil || !n.serves {
+		return
+	}
+	v.recoveryPoints = offsetCheckpoint{maps.Clone(v.replicas), time.Now()}
+	v.deleted = nil // they stay for only a minute
+	w.pass(tickTime)
+	w.stopNode(n, false)
+	w.removeReplica(p, n)
+	v.checkpointAt(time.Now())
+}
+
 // partitionOn picks one of the partitions that a node has a replica of.
 func (w *world) partitionOn(n *node, index int) (p partition, found bool) {
 	own := slices.DeleteFunc(slices.Collect(w.committedPartitions()), func(p partition) bool {

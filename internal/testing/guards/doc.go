@@ -22,6 +22,7 @@
 // # What must hold
 //
 //   - No leader of the metadata log or of a partition lacks an acknowledged record that a surviving disk has.
+//   - No broker starts a tiered partition empty, unless the operator has given up its remote segments.
 //   - There is one cluster with one leader, and one machine for each node id.
 //   - After a yes of --can-stop, the quorum commits, and each partition of the node has a leader and its minimum.
 //   - A cluster that status calls healthy survives the loss of its leader.

@@ -55,6 +55,7 @@ func init() { // some fixes refer to the tables
 		newFix("format one static voter", `run on one of the empty nodes`, (*world).formatStaticVoter),
 		newFix("disaster-recovery.md", `docs/disaster-recovery\.md`, onCluster((*world).recoverLostMajority)),
 		newFix("give up what no replica has", `only if no other replica has the data`, (*world).giveUpIfNoData),
+		newFix("rebuild or give up remote segments", printedRemoteSegments.String(), (*world).rebuildOrGiveUp),
 		newFix("give up a lost disk", printedLostDisk.String(), (*world).giveUpDisk),
 		newFix("copy for the quorum", printedAtRisk.String(), (*world).copyForQuorum),
 		newFix("accept the loss for the quorum", printedForQuorum.String(), (*world).acceptForQuorum),

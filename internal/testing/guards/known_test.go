@@ -36,6 +36,8 @@ func TestKnownAccidents(t *testing.T) {
 		s.brokers = 1
 		s.replicas = 1
 	})
+	oneDisk := with(three, func(s *shape) { s.dataDisks = 1 })
+	tiered := with(unreplicated, func(s *shape) { s.tiered = true })
 	production := shape{
 		voters: 3, combined: true, replicas: 3, dataDisks: 1, minISR: 2, minISRFrom: inFiles, elr: true,
 	}
@@ -186,6 +188,13 @@ func TestKnownAccidents(t *testing.T) {
 			scenario{unreplicated, []accident{after(dataDiskGone, 11)}, boot}, "fix: mount"},
 		{"a disk with only replicas is lost",
 			scenario{unreplicated, []accident{{kind: dataDiskGone, node: 11, variant: true}}, boot}, "fix: give up a lost disk"},
+		{"a tiered partition loses its only replica",
+			scenario{tiered, []accident{{kind: replicaRemoved, node: 11, disk: 1}}, boot},
+			"fix: rebuild or give up remote segments"},
+		{"a broker with tiered partitions loses all disks",
+			scenario{tiered, []accident{after(machineLost, 11)}, boot}, "fix: rebuild or give up remote segments"},
+		{"Kafka's exit erases the line of the last replica in sync",
+			scenario{oneDisk, []accident{after(hostDead, 12), after(lineErased, 11)}, boot}, "plan: an election is run"},
 		{"the only replica loses partition.metadata",
 			scenario{unreplicated, []accident{after(topicIDRemoved, 11)}, boot}, "fix: write partition.metadata"},
 		{"the last replica in sync loses partition.metadata",

@@ -60,6 +60,9 @@ func (w *world) createTopics(l *leadership) {
 	ofOrders := func(number int) []int32 { return assignment(number)[:w.replicas-w.fewerReplicas[number]] }
 	w.createTopic(l, "orders", ofOrders(0), ofOrders(1))
 	w.createTopic(l, "events", assignment(2))
+	if w.tiered {
+		w.enableRemoteStorage(l)
+	}
 	minimum := func(kind int8, resource string, count int) {
 		value := fmt.Sprint(count)
 		w.appendRecords(l, &record.Config{ResourceType: kind, ResourceName: resource, Name: minISRKey, Value: &value})
@@ -108,6 +111,7 @@ func (w *world) updateReplicas(l *leadership, n *node) {
 		}
 		v := n.volumeOf(p)
 		if v == nil {
+			w.checkEmptyReplica(p, n)
 			v = n.volumes[pick(w.random, n.logDirs...)]
 			v.replicas[p.name] = &replica{topicID: p.topic.ID, ledEpoch: noEpoch, refills: true}
 		}
@@ -245,6 +249,7 @@ func (w *world) runPartition(l *leadership, image *metadata.Image, p partition, 
 		own.write(p.LeaderEpoch)
 		own.last.promised = true
 	}
+	w.uploadRecords(p, own)
 	var joining []int32
 	for _, n := range working {
 		r := n.replica(p)

@@ -36,6 +36,7 @@ type shape struct {
 	strictBroker int32 // only this broker has minISR, in its file or for itself, and the others have 1; 0: all have it
 	elr          bool  // eligible leader replicas
 	kafka39      bool  // the nodes have the files and responses of Kafka 3.9
+	tiered       bool  // tieredTopic has remote storage; only with one replica
 
 	// The two partitions of the topic orders lack so many replicas. The topic then has partitions of different sizes.
 	fewerReplicas [2]int
@@ -89,12 +90,13 @@ const (
 	refused       accidentKind = "request refused" // by all nodes
 	ignored       accidentKind = "request ignored" // by all nodes
 
-	oldSnapshotLost   accidentKind = "old snapshot zeroed"             // the node had stopped cleanly
-	fileFaulty        accidentKind = "file faulty"                     // the node had stopped cleanly
-	kafkaUpgraded     accidentKind = "Kafka upgraded"                  // accident.disk is the novelty
-	replicaRemoved    accidentKind = "replica removed"                 // the node had stopped cleanly
-	topicIDRemoved    accidentKind = "partition.metadata removed"      // the node had stopped cleanly
-	segmentsRemoved   accidentKind = "segments removed"                // the node had stopped cleanly
+	oldSnapshotLost   accidentKind = "old snapshot zeroed"        // the node had stopped cleanly
+	fileFaulty        accidentKind = "file faulty"                // the node had stopped cleanly
+	kafkaUpgraded     accidentKind = "Kafka upgraded"             // accident.disk is the novelty
+	replicaRemoved    accidentKind = "replica removed"            // the node had stopped cleanly
+	topicIDRemoved    accidentKind = "partition.metadata removed" // the node had stopped cleanly
+	segmentsRemoved   accidentKind = "segments removed"           // the node had stopped cleanly
+	lineErased        accidentKind = "replica removed, and Kafka exits"
 	dataDiskGone      accidentKind = "disk of a replica gone"          // it is lost, and not only unmounted
 	filesRemoved      accidentKind = "rm -rf *-*"                      // the node had stopped cleanly
 	startFailed       accidentKind = "Kafka starts and gives up"       // the node had stopped cleanly
@@ -194,6 +196,8 @@ func newRandomScenario(r *rand.Rand) scenario {
 	if s.question.kind == askRecover {
 		s.question.twist = pick(r, noTwist, oldDisk, oneBrokerAhead, aheadAndDead, aheadAndStale, brokerDiverged)
 	}
+	asksAuto := s.question.kind == askBoot || s.question.kind == askRestart
+	s.shape.tiered = asksAuto && s.shape.replicas == 1 && oneIn(r, 2)
 	node := pick(r, ids...)
 	for range pick(r, 0, 1, 1, 2, 2, 2, 3, 3, 3, 3) {
 		if !oneIn(r, 3) { // some faults need two accidents on one node
@@ -292,6 +296,7 @@ var likelyAccidents = map[questionKind][]accidentKind{
 		machineLost, nameFails, replicaRemoved, replicaRemoved, topicRecreated, reassignedAndBack,
 		oldSnapshotLost, fileFaulty, fileFaulty, kafkaUpgraded, kafkaUpgraded, kafkaUpgraded, startFailed,
 		dataDiskGone, dataDiskGone, topicIDRemoved, topicIDRemoved, filesRemoved, filesRemoved, segmentsRemoved,
+		lineErased,
 	},
 	askRestart: {
 		topicRecreated, topicRecreated, reassignedAndBack, reassignedAndBack, nodeRestarted, nodeKilled, oldSnapshotLost,

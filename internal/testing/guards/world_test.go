@@ -50,6 +50,9 @@ type world struct {
 	elected      map[string]bool // the next leader comes from printed advice
 	outdated     map[string]bool // a recovery has lost an acknowledged change of their ISR or leader
 
+	tieredID uuid.UUID           // of tieredTopic, if the shape is tiered; a later topic of that name is not
+	uploads  map[string]*message // the remote segments of its partitions
+
 	advice *advice               // nil between two steps
 	copies map[string][]*message // the logs that the operator has saved after a warning, by partition
 
@@ -78,6 +81,7 @@ func runCase(s scenario, random *rand.Rand, root string) outcome {
 		network: newNetwork(), outcome: outcome{counts: map[string]int{}},
 		lossAccepted: map[string]bool{}, elected: map[string]bool{}, outdated: map[string]bool{},
 		partitions: map[*metadata.Image][]partition{}, copies: map[string][]*message{},
+		uploads: map[string]*message{},
 	}
 	w.mu.Lock()
 	w.tasks.Go(w.runClock)

@@ -1,0 +1,60 @@
+package guards
+
+import (
+	"regexp"
+
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/record"
+)
+
+// This file has remote storage. Only partitions without another replica use it here, because the loss of any other
+// replica already makes a broker wait.
+
+const tieredTopic = "orders"
+
+func (w *world) enableRemoteStorage(l *leadership) {
+	w.appendRecords(l, &record.Config{
+		ResourceType: config.OfTopic, ResourceName: tieredTopic, Name: "remote.storage.enable", Value: new("true"),
+	})
+	topic, _ := l.node.log().last().image.TopicByName(tieredTopic)
+	w.tieredID = topic.ID
+}
+
+// uploadRecords copies all records of a leader but the newest, which stands for its active segment.
+func (w *world) uploadRecords(p partition, leader *replica) {
+	if p.topic.ID == w.tieredID && leader.last.end() > 1 {
+		w.uploads[p.name] = leader.last.previous
+	}
+}
+
+// checkEmptyReplica judges a broker that creates a replica. As its leader, it deletes all remote segments.
+func (w *world) checkEmptyReplica(p partition, n *node) {
+	if p.topic.ID != w.tieredID || w.uploads[p.name] == nil {
+		return
+	}
+	if !w.lossAccepted[p.name] {
+		w.fail("%v starts %s empty, and deletes its remote segments", n, p.name)
+	}
+	delete(w.uploads, p.name)
+}
+
+var printedRemoteSegments = regexp.MustCompile(`without a replica, Kafka would delete all remote segments of .*`)
+
+// rebuildOrGiveUp takes one of the ways out for tiered partitions whose disk does not return.
+func (w *world) rebuildOrGiveUp(r refusal) bool {
+	named := w.partitionsIn(printedRemoteSegments.FindString(r.text))
+	rebuilds := oneIn(w.random, 2)
+	for _, p := range named {
+		rebuilds = rebuilds && w.uploads[p.name] != nil
+	}
+	for _, p := range named {
+		if !rebuilds {
+			w.lossAccepted[p.name] = true
+			continue
+		}
+		v := r.node.volumes[r.node.logDirs[0]]
+		v.replicas[p.name] = &replica{topicID: p.topic.ID, last: w.uploads[p.name], ledEpoch: noEpoch}
+		v.written = false
+	}
+	return rebuilds || r.node.acceptLoss()
+}
