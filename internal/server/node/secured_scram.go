@@ -20,7 +20,8 @@ type scramUsers struct {
 	views *replica.Views
 	// onDisk has what the zero checkpoint and the log add to the snapshot. nil: removed. It does not change after load.
 	onDisk map[scramUser]*security.Credential
-	// shapesOnDisk has the shapes of the first users that the node knows before it has caught up, by mechanism.
+	// shapesOnDisk has the shapes of the first users that the node knows before it has caught up, by mechanism. It is nil
+	// if no controller listener has SCRAM, because the node then knows only the users of its image.
 	shapesOnDisk map[string][]security.SaltShape
 }
 
@@ -56,7 +57,7 @@ func (u *scramUsers) stored(v *replica.View, user scramUser) (c security.Credent
 
 // decoy returns the challenge for an unknown name. All controllers with the same metadata send the same one.
 func (u *scramUsers) decoy(v *replica.View, mechanism, name string) security.Credential {
-	if !v.Loaded {
+	if !v.Loaded && u.shapesOnDisk != nil {
 		return security.Decoy(v.Image.SharedSecret(), mechanism, name, u.shapesOnDisk[mechanism])
 	}
 	var shapes []security.SaltShape
