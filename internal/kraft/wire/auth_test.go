@@ -83,7 +83,6 @@ func scripts() []script {
 		{"in the own name", false, []any{plain, token(2, "alice\x00alice\x00secret")}},
 		{"an empty token", false, []any{plain, token(2, "")}},
 		{"an empty password", false, []any{plain, token(2, "\x00alice\x00")}},
-		{"SCRAM of an unknown user", false, []any{offer(1, "SCRAM-SHA-256"), token(2, "n,,n=carol,r=abc")}},
 		{"SCRAM that is none", false, []any{offer(1, "SCRAM-SHA-256"), token(2, "hello")}},
 		{"an unknown mechanism", false, []any{offer(1, "GSSAPI")}},
 		{"an unknown mechanism, SaslHandshake 0", false, []any{offer(0, "GSSAPI")}},

@@ -114,6 +114,7 @@ func (m *host) called(c listener.Call) {
 func (n *node) scramUsers() (security.Users, error) {
 	type key struct{ mechanism, user string }
 	credentials := map[key]security.Credential{}
+	shapes := map[string][]security.SaltShape{} // by mechanism
 	for _, text := range n.Scram {
 		argument, err := scram.Parse(text)
 		if err != nil {
@@ -126,9 +127,13 @@ func (n *node) scramUsers() (security.Users, error) {
 		credentials[key{argument.Mechanism, argument.Name}] = security.Credential{
 			Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: int(r.Iterations),
 		}
+		shapes[argument.Mechanism] = append(shapes[argument.Mechanism], security.ShapeOf(r.Salt, int(r.Iterations)))
 	}
 	return func(mechanism, user string) (security.Credential, bool) {
-		c, ok := credentials[key{mechanism, user}]
-		return c, ok
+		decoy := security.Decoy(nil, mechanism, user, shapes[mechanism]) // also for a real user, to take as long
+		if c, ok := credentials[key{mechanism, user}]; ok {
+			return c, true
+		}
+		return decoy, false
 	}, nil
 }
