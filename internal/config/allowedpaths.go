@@ -25,6 +25,14 @@ type refusedPath string
 
 func (r refusedPath) Error() string { return string(r) }
 
+// missingPath says why a path that is allowed as it is written leads to no file.
+//
+// Unlike Kafka since 4.3.2, which leaves the reference as it is. A volume with secrets that is not mounted would then
+// make the text of the reference a password.
+type missingPath string
+
+func (m missingPath) Error() string { return string(m) }
+
 // readAllowedPaths returns false if it has reported a problem.
 func (l *loader) readAllowedPaths(key string) (a allowedPaths, ok bool) {
 	list, given := l.given(key)
@@ -49,7 +57,8 @@ func (l *loader) readAllowedPaths(key string) (a allowedPaths, ok bool) {
 	return a, true
 }
 
-// toRead returns the path that a provider reads for the path of a reference. The error is a refusedPath.
+// toRead returns the path that a provider reads for the path of a reference. The error is a refusedPath or a
+// missingPath.
 func (a allowedPaths) toRead(path string) (string, error) {
 	if a.written == nil {
 		return path, nil
@@ -65,7 +74,7 @@ func (a allowedPaths) toRead(path string) (string, error) {
 	case a.lenient:
 		return written, nil
 	case err != nil:
-		return "", refusedPath(disk.Reason(err))
+		return "", missingPath(disk.Reason(err))
 	}
 	return "", refusedPath(fmt.Sprintf("a symbolic link leads to %q, outside the provider's allowed.paths", real))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -61,6 +62,12 @@ func loadReference(root, setting, reference string, lenient bool) (*Config, erro
 	return Parse(Input{Content: []byte(strings.ReplaceAll(text, "$W", root)), Lenient: lenient}, noEnv)
 }
 
+// missingFiles are the recorded references in which we differ from Kafka 4.4.0: see missingPath.
+var missingFiles = []string{
+	"File $W/in $W/in/missing k", "File $W/in $W/in/dangling k", "File $W/in $W/in/loop k",
+	"File $W/in $W/in/missing/../a k",
+}
+
 // Kafka 4.3.2 has the results of 4.4.0, and 3.9.2 to 4.1.2 have those of 4.2.2.
 func TestAllowedPathsWithLinks(t *testing.T) {
 	newer, older := recordedLinks(t, "4.4.0"), recordedLinks(t, "4.2.2")
@@ -76,8 +83,12 @@ func TestAllowedPathsWithLinks(t *testing.T) {
 		return c.LogDirs[0]
 	}
 	for reference, want := range newer {
-		if got := result(reference, false); got != want {
-			t.Errorf("%s: %s, but in Kafka %s", reference, got, want)
+		strict := want
+		if want == "stays" && slices.Contains(missingFiles, reference) {
+			strict = "fails"
+		}
+		if got := result(reference, false); got != strict {
+			t.Errorf("%s: %s, want %s", reference, got, strict)
 		}
 		if want == "stays" { // no node has a use for that, so the server is an older one, or a file is missing
 			want = older[reference]
@@ -94,7 +105,7 @@ func TestRefusedPathIsExplained(t *testing.T) {
 	for reference, want := range map[string]string{
 		"File $W/in $W/in/to-outside k":          `/out/a", outside the provider's allowed.paths`,
 		"File $W/in $W/out/a k":                  "is not replaced: the path is outside the provider's allowed.paths",
-		"File $W/in $W/in/missing k":             "is not replaced: no such file",
+		"Directory $W/in $W/in/missing a":        "is not replaced: no such file",
 		"File $W/secret $W/secret/password k":    "",
 		"Directory $W/secret $W/secret password": "",
 	} {
@@ -112,5 +123,19 @@ func TestRefusedPathIsExplained(t *testing.T) {
 	}
 	if len(c.Warnings) > 0 {
 		t.Errorf("a file that Kafka 4.2 reads has the warnings %q", c.Warnings)
+	}
+}
+
+// The tools may run where the secrets are not mounted, but no node of ours may take the reference for the password.
+func TestMissingSecretIsNoPassword(t *testing.T) {
+	root := enterLinkedTree(t)
+	for _, lenient := range []bool{false, true} {
+		c, err := loadReference(root, "ssl.key.password", "File $W/in $W/in/missing k", lenient)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := c.checkResolved("ssl.key.password"); err == nil || !strings.Contains(err.Error(), "no such file") {
+			t.Errorf("lenient %v: the password counts as resolved: %v", lenient, err)
+		}
 	}
 }
