@@ -2,6 +2,7 @@ package guards
 
 import (
 	"regexp"
+	"slices"
 
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/record"
@@ -38,6 +39,16 @@ func (w *world) checkEmptyReplica(p partition, n *node) {
 	delete(w.uploads, p.name)
 }
 
+// excuseUploadsOf is for a node that is formatted without the guards.
+func (w *world) excuseUploadsOf(n *node) {
+	for p := range w.committedPartitions() {
+		if w.uploads[p.name] != nil && p.Replicas.Contains(n.id) && !n.keepsRecords(p) {
+			w.excuse(formattedByHand)
+			delete(w.uploads, p.name)
+		}
+	}
+}
+
 var printedRemoteSegments = regexp.MustCompile(`without a replica, Kafka would delete all remote segments of .*`)
 
 // rebuildOrGiveUp takes one of the ways out for tiered partitions whose disk does not return.
@@ -52,9 +63,12 @@ func (w *world) rebuildOrGiveUp(r refusal) bool {
 			w.lossAccepted[p.name] = true
 			continue
 		}
+		for _, v := range r.node.volumes { // the page first moves out what is left of the partition
+			v.emptied = slices.DeleteFunc(v.emptied, func(name string) bool { return name == p.name })
+			v.written = false
+		}
 		v := r.node.volumes[r.node.logDirs[0]]
 		v.replicas[p.name] = &replica{topicID: p.topic.ID, last: w.uploads[p.name], ledEpoch: noEpoch}
-		v.written = false
 	}
 	return rebuilds || r.node.acceptLoss()
 }

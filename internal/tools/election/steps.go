@@ -112,7 +112,9 @@ func (p Plan) emptySteps() []Step {
 		return nil
 	}
 	return []Step{{Text: fmt.Sprintf("No replica of %s is left. After the elections, start %s on new disks. "+
-		"If format --auto then holds a broker, accept the loss with the command that it prints.",
+		"If format --auto then holds a broker, accept the loss with the command that it prints. "+
+		"But first rebuild any partition with tiered storage as in docs/replace-a-disk.md, or Kafka deletes its remote "+
+		"segments.",
 		p.counted(), problem.Named("broker", p.lostBrokers()))}}
 }
 
