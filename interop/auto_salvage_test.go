@@ -209,10 +209,10 @@ func TestAutoIdlePartitionWithoutMetadata(t *testing.T) {
 }
 
 // readOffsets returns the offsets of the first records of a topic.
-func readOffsets(t *testing.T, broker *node, topic string, count int) (offsets []int64) {
+func readOffsets(t *testing.T, broker *node, topic string, count int, options ...kgo.Opt) (offsets []int64) {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(broker.brokerAddress()), kgo.ConsumeTopics(topic),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(broker.brokerAddress()), kgo.ConsumeTopics(topic),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/internal/base/shell"
 	"kstorage/interop/kafkajars"
 )
 
@@ -17,10 +18,8 @@ import (
 // each way out in "If a tiered partition has lost its leader epochs" of docs/replace-a-disk.md.
 func TestAutoTieredPartitionWithoutEpochs(t *testing.T) {
 	t.Parallel()
-	remote := t.TempDir()
-	p := startBrokerPair(t, lab.kafka, tieredSettings(t, remote)...)
+	p := startTieredPair(t)
 	n := p.first
-	const tiered, offloads = "remote.storage.enable=true", "local.retention.ms=1000"
 	p.create("shared", 50, tiered, offloads)
 	for topic, settings := range map[string][]string{
 		"orders": {tiered, offloads}, "given-up": {tiered, offloads}, "whole": {tiered}, "only-id": {tiered, offloads},
@@ -28,21 +27,9 @@ func TestAutoTieredPartitionWithoutEpochs(t *testing.T) {
 		n.createSegmented(topic, "2", settings...)
 		n.fill(topic, 0, 50)
 	}
-	remoteEpochs := func(topic string, segments int) (files []string) {
-		t.Helper()
-		eventually(t, fmt.Sprint(segments, " remote segments of ", topic), func() error {
-			files = glob(t, remote, "*", topic+"-0-*", "*.leader_epoch_checkpoint")
-			if len(files) < segments {
-				return fmt.Errorf("there are %q", files)
-			}
-			return nil
-		})
-		return files
-	}
-	remoteEpochs("whole", 4)
+	p.remote.await("whole", 4, epochsSuffix)
 	for _, topic := range []string{"shared", "orders", "given-up", "only-id"} {
-		n.requireStored(topic, 50, 50)
-		n.cluster().tool(t, configTool, "--alter --topic "+topic+" --delete-config local.retention.ms")
+		n.awaitOffload(topic, 50)
 	}
 	n.stop() // the records after this restart have a newer leader epoch than any remote segment
 	n.start()
@@ -71,52 +58,151 @@ func TestAutoTieredPartitionWithoutEpochs(t *testing.T) {
 	p.second.cluster().shows(t, "Leader: 3", true, topicTool, "--describe --topic shared")
 	refused(`also lack leader-epoch-checkpoint: given-up-0, orders-0, whole-0\n +fix: +copy the leader epochs`)
 
-	steps := numberedSteps(t, "replace-a-disk.md", "If a partition has lost `partition.metadata`")
-	steps = steps[len(steps)-4:] // those of the subsection
-	follow := func(step, block int, topic string, replacements ...string) {
-		t.Helper()
-		local := append(replacements, "sudo -u kafka ", "", "/var/lib/kafka/orders", "d1/"+topic)
-		n.shell(strings.NewReplacer(local...).Replace(steps[step-1][block]))
-	}
+	steps := stepsForLostEpochs(t)
 	for _, topic := range []string{"orders", "whole"} {
-		follow(1, 0, topic)
-		follow(2, 0, topic, "EPOCHS", "'"+slices.Max(remoteEpochs(topic, 4))+"'")
+		p.downloadEpochs(topic, 4)
 	}
-	follow(1, 0, "given-up")
-	follow(2, 1, "given-up")
+	n.shell(n.localize(steps[1][0], "given-up"))
+	n.shell(n.localize(steps[2][1], "given-up"))
 	n.paste(command)
 	n.start()
 	p.waitInSync()
-	follow(4, 0, "given-up", `"orders"`, `"given-up"`, "40", "50", "kafka-delete-records.sh", "true")
+	n.shell(n.localize(steps[4][0], "given-up", "40", "50", "kafka-delete-records.sh", "true"))
 	n.cluster().tool(t, deletionTool, "--offset-json-file "+filepath.Join(n.dir(), "offsets.json"))
 
 	// Kafka goes on with its uploads, and serves all records from remote storage.
 	for topic, begin := range map[string]int{"shared": 0, "orders": 0, "whole": 0, "only-id": 0, "given-up": 50} {
 		n.fill(topic, 60, 70)
-		n.cluster().tool(t, configTool, "--alter --topic "+topic+" --add-config "+offloads)
-		n.requireStored(topic, 70, 70)
-		if got := readOffsets(t, n.node, topic, 70-begin); !slices.Equal(got, offsetsFrom(begin, 70)) {
-			t.Errorf("%s has the offsets %v", topic, got)
-		}
+		n.requireRemoteRecords(topic, begin, 70)
 	}
 	p.second.requireStored("shared", 70, 70)
 }
 
-// tieredSettings make a broker upload its segments into a directory, with the plugin of Kafka's own tests.
-func tieredSettings(t *testing.T, remote string) []string {
+// TestAutoTieredPartitionWithOnlyItsID deletes only the leader epochs of tiered partitions. Another broker leads one of
+// them, and the other has no second replica.
+func TestAutoTieredPartitionWithOnlyItsID(t *testing.T) {
+	t.Parallel()
+	const refusal = `would delete the remote segments of tiered partitions(?s:.*)`
+	p := startTieredPair(t)
+	n := p.first
+	topics := []string{"orders", "shared"}
+	n.createSegmented("orders", "2", tiered, offloads)
+	n.fill("orders", 0, 50)
+	p.create("shared", 50, tiered, offloads)
+	for _, topic := range topics {
+		n.awaitOffload(topic, 50)
+		n.fill(topic, 50, 60)
+	}
+	n.stop()
+	n.shell("rm d1/orders-0/" + epochsFile + " d1/shared-0/" + epochsFile)
+
+	n.auto(1, refusal+`orders-0, shared-0(?s:.*)move it out of all log directories`)
+	p.second.cluster().shows(t, "Leader: 3", true, topicTool, "--describe --topic shared")
+	n.shell("mv d1/shared-0 .")
+	n.auto(1, refusal+`orders-0\n(?s:.*)If a tiered partition has lost its leader epochs`)
+	p.downloadEpochs("orders", 5)
+	n.start()
+	p.waitInSync()
+
+	p.second.stop() // the repaired broker leads both partitions
+	for _, topic := range topics {
+		n.fill(topic, 60, 70)
+		n.requireRemoteRecords(topic, 0, 70)
+	}
+}
+
+// stepsForLostEpochs returns the commands of "If a tiered partition has lost its leader epochs", by step.
+func stepsForLostEpochs(t *testing.T) [][]string {
+	const last = 4
+	steps := numberedSteps(t, "replace-a-disk.md", "If a partition has lost `partition.metadata`")
+	return steps[len(steps)-last-1:] // that subsection ends the section
+}
+
+// downloadEpochs does steps 1 and 2 of that subsection on the first broker, for a topic with so many remote segments.
+func (p tieredPair) downloadEpochs(topic string, segments int) {
+	n, steps := p.first, stepsForLostEpochs(p.t)
+	n.shell(n.localize(steps[1][0], topic))
+	n.shell(n.localize(steps[2][0], topic, "EPOCHS", p.remote.await(topic, segments, epochsSuffix)))
+}
+
+// The settings of a topic. With offloads, the broker uploads even the newest segment, and deletes its own copy.
+const (
+	tiered   = "remote.storage.enable=true"
+	offloads = "local.retention.ms=1000"
+)
+
+// awaitOffload waits until all records of a topic are only in remote storage. The next segment then stays local.
+func (n *relaidNode) awaitOffload(topic string, end int) {
+	n.t.Helper()
+	n.requireStored(topic, end, end)
+	n.cluster().tool(n.t, configTool, "--alter --topic "+topic+" --delete-config local.retention.ms")
+	n.running.wait(n.t, "Updating topic "+topic+` with new configuration : ((remote|segment)\S+ -> \w+,?)+ \(`)
+}
+
+// requireRemoteRecords has the leader upload all its segments, and then reads the offsets from begin to before end.
+func (n *relaidNode) requireRemoteRecords(topic string, begin, end int) {
+	n.t.Helper()
+	n.cluster().tool(n.t, configTool, "--alter --topic "+topic+" --add-config "+offloads)
+	n.requireStored(topic, end, end)
+	n.requireOffsets(topic, begin, end)
+}
+
+// tieredPair is a brokerPair with remote storage. Both brokers have the list of remote segments.
+type tieredPair struct {
+	brokerPair
+	remote remoteStorage
+}
+
+func startTieredPair(t *testing.T) tieredPair {
+	remote := remoteStorage{t, t.TempDir()}
+	return tieredPair{startBrokerPair(t, lab.kafka, remote.settings(2)...), remote}
+}
+
+// remoteStorage is the directory of the storage plugin of Kafka's own tests.
+type remoteStorage struct {
+	t   *testing.T
+	dir string
+}
+
+// The plugin has a file with each of these endings for a segment.
+const (
+	segmentSuffix = ".log"
+	epochsSuffix  = ".leader_epoch_checkpoint"
+)
+
+func (r remoteStorage) files(topic, suffix string) []string {
+	return glob(r.t, r.dir, "*", topic+"-0-*", "*"+suffix)
+}
+
+// await waits until a topic has at least so many remote segments. It returns a file of the newest, quoted for a shell.
+func (r remoteStorage) await(topic string, segments int, suffix string) string {
+	r.t.Helper()
+	eventually(r.t, fmt.Sprint(segments, " remote segments of ", topic), func() error {
+		if files := r.files(topic, suffix); len(files) < segments {
+			return fmt.Errorf("there are %q", files)
+		}
+		return nil
+	})
+	return shell.Quote(slices.Max(r.files(topic, suffix)))
+}
+
+// settings make a broker upload its segments. The internal topics have a replica on each of so many brokers.
+func (r remoteStorage) settings(brokers int) []string {
 	jars, err := kafkajars.Pinned("parts/kafkatests/pom.xml")
 	if err != nil {
-		t.Fatal(err)
+		r.t.Fatal(err)
 	}
 	return []string{
 		"remote.log.storage.system.enable=true",
 		"remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage",
-		"remote.log.storage.manager.class.path=" + strings.Join(glob(t, jars, "kafka-storage-*-test-fixtures.jar"), ":"),
+		"remote.log.storage.manager.class.path=" + strings.Join(glob(r.t, jars, "kafka-storage-*-test-fixtures.jar"), ":"),
 		"remote.log.manager.task.interval.ms=200",
 		"remote.log.metadata.manager.listener.name=PLAINTEXT",
-		"rsm.config.dir=" + remote,
+		"rsm.config.dir=" + r.dir,
 		"rlmm.config.remote.log.metadata.topic.num.partitions=1",
-		"rlmm.config.remote.log.metadata.topic.replication.factor=2",
+		fmt.Sprint("rlmm.config.remote.log.metadata.topic.replication.factor=", brokers),
 		"rlmm.config.remote.log.metadata.topic.min.isr=1",
+		fmt.Sprint("transaction.state.log.replication.factor=", brokers),
+		"transaction.state.log.min.isr=1",
 	}
 }

@@ -77,8 +77,14 @@ func (p brokerPair) requireRecords(topic string, begin, end int) {
 	for _, n := range p.both() {
 		n.requireStored(topic, begin, end)
 	}
-	if got := readOffsets(p.t, p.first.node, topic, end-begin); !slices.Equal(got, offsetsFrom(begin, end)) {
-		p.t.Fatalf("a consumer of %s gets the offsets %v", topic, got)
+	p.first.requireOffsets(topic, begin, end)
+}
+
+// requireOffsets consumes a topic from its beginning, which must have the offsets from begin to before end.
+func (n *relaidNode) requireOffsets(topic string, begin, end int) {
+	n.t.Helper()
+	if got := readOffsets(n.t, n.node, topic, end-begin); !slices.Equal(got, offsetsFrom(begin, end)) {
+		n.t.Fatalf("a consumer of %s gets the offsets %v", topic, got)
 	}
 }
 
@@ -111,15 +117,19 @@ func (n *relaidNode) fill(topic string, begin, end int) {
 	ctx, cancel := context.WithTimeout(n.t.Context(), serverLimit)
 	defer cancel()
 	for offset := begin; offset < end; offset++ {
-		record := &kgo.Record{
-			Topic:     topic,
-			Key:       fmt.Append(nil, max(offset, 5)),
-			Value:     fmt.Appendf(nil, "record %d.", offset),
-			Timestamp: firstTimestamp.Add(time.Duration(offset/recordsPerSegment) * 2 * time.Minute),
-		}
-		if err := client.ProduceSync(ctx, record).FirstErr(); err != nil {
+		if err := client.ProduceSync(ctx, recordAt(topic, offset)).FirstErr(); err != nil {
 			n.t.Fatal(err)
 		}
+	}
+}
+
+// recordAt returns the record that fill writes at an offset.
+func recordAt(topic string, offset int) *kgo.Record {
+	return &kgo.Record{
+		Topic:     topic,
+		Key:       fmt.Append(nil, max(offset, 5)),
+		Value:     fmt.Appendf(nil, "record %d.", offset),
+		Timestamp: firstTimestamp.Add(time.Duration(offset/recordsPerSegment) * 2 * time.Minute),
 	}
 }
 
@@ -167,6 +177,20 @@ func (n *relaidNode) withTopicID(topics ...string) string {
 func (n *relaidNode) paste(command string) {
 	n.t.Helper()
 	n.shell(strings.Replace(command, "kstorage", `"`+lab.kstorage+`"`, 1))
+}
+
+// localize turns a page's commands for the topic orders into those for a topic in the node's directory d1.
+// replacements has more pairs of an old and a new text, which take precedence.
+func (n *relaidNode) localize(commands, topic string, replacements ...string) string {
+	return strings.NewReplacer(append(replacements,
+		"sudo -u kafka ", "",
+		"kstorage ", `"`+lab.kstorage+`" `,
+		"kafka:kafka", fmt.Sprintf("%d:%d", os.Getuid(), os.Getgid()),
+		"/etc/kafka/", "",
+		"/var/lib/kafka", "d1",
+		"/var/lib/", "",
+		"orders", topic,
+	)...).Replace(commands)
 }
 
 // writeTopicIDs runs the node's boot line with --write-topic-ids. It must succeed.
