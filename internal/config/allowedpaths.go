@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -63,7 +62,7 @@ func (a allowedPaths) toRead(path string) (string, error) {
 	if a.written == nil {
 		return path, nil
 	}
-	real, err := realPath(path)
+	real, err := disk.RealPath(path)
 	if err == nil && isInAny(a.real, real) {
 		return real, nil
 	}
@@ -77,18 +76,6 @@ func (a allowedPaths) toRead(path string) (string, error) {
 		return "", missingPath(disk.Reason(err))
 	}
 	return "", refusedPath(fmt.Sprintf("a symbolic link leads to %q, outside the provider's allowed.paths", real))
-}
-
-// realPath returns an absolute path without links. It avoids filepath.Abs, which would drop a link that .. follows.
-func realPath(path string) (string, error) {
-	if !filepath.IsAbs(path) {
-		dir, err := os.Getwd()
-		if err != nil {
-			return "", err
-		}
-		path = dir + "/" + path
-	}
-	return filepath.EvalSymlinks("/" + strings.Trim(path, "/")) // Java ignores a slash after the name of a file
 }
 
 // isInAny reports whether a path is one of dirs, or below one. All of them must be clean.

@@ -45,7 +45,7 @@ func readSecurityFile(get Lookup, system map[string]systemProperty) (map[string]
 	}
 	path, unset := f.expand(strings.TrimPrefix(file.value, "="))
 	if len(unset) > 0 {
-		return nil, nil // Java ignores a path that it cannot expand
+		return nil, onlyJavaKnows(file.value, unset, f.option) // Java ignores a path that it cannot expand
 	}
 	path = strings.TrimPrefix(path, "file:")
 	raw, err := textfile.ReadRaw(path)
@@ -84,15 +84,8 @@ func (f *securityFiles) load(path string, raw []byte, includers []string) *probl
 // or if the includes form a cycle.
 func (f *securityFiles) include(name, where string, includers []string) *problem.Problem {
 	path, unset := f.expand(name) // here, Java takes a property without a value as empty
-	if i := slices.IndexFunc(unset, setByJVM.MatchString); i >= 0 {
-		if name == jdkSecurityFile {
-			return nil
-		}
-		return &problem.Problem{
-			What:  fmt.Sprintf("cannot find the included security properties: only Java knows ${%s}", unset[i]),
-			Where: where,
-			Fix:   fmt.Sprintf("replace ${%s} with its value", unset[i]),
-		}
+	if p := onlyJavaKnows(name, unset, where); p != nil {
+		return p
 	}
 	if !filepath.IsAbs(path) {
 		dir, _ := filepath.Split(includers[len(includers)-1])
@@ -104,6 +97,9 @@ func (f *securityFiles) include(name, where string, includers []string) *problem
 		}
 	}
 	raw, err := textfile.ReadRaw(path)
+	if err != nil && name == jdkSecurityFile {
+		return nil
+	}
 	if err != nil {
 		return &problem.Problem{
 			What:  fmt.Sprintf("cannot read the included security properties %q: %s", path, disk.Reason(err)),
@@ -114,12 +110,22 @@ func (f *securityFiles) include(name, where string, includers []string) *problem
 	return f.load(path, raw, includers)
 }
 
+// onlyJavaKnows returns a problem if Java would find a file whose name has properties that are unset here.
+func onlyJavaKnows(name string, unset []string, where string) *problem.Problem {
+	i := slices.IndexFunc(unset, setByJVM.MatchString)
+	if i < 0 || strings.TrimPrefix(name, "=") == jdkSecurityFile {
+		return nil
+	}
+	return &problem.Problem{
+		What:  fmt.Sprintf("cannot find a file of security properties: only Java knows ${%s}", unset[i]),
+		Where: where,
+		Fix:   fmt.Sprintf("replace ${%s} with its value", unset[i]),
+	}
+}
+
 // realPath returns the absolute path without symbolic links, as far as it can be resolved.
 func realPath(path string) string {
-	if dir, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
-		path = dir + string(filepath.Separator) + path
-	}
-	resolved, _ := filepath.EvalSymlinks(path)
+	resolved, _ := disk.RealPath(path)
 	return cmp.Or(resolved, path)
 }
 

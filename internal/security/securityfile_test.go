@@ -56,6 +56,7 @@ func TestIncludedSecurityProperties(t *testing.T) {
 		{name: "the working directory", main: "include ${user.dir}/harmless", what: restricts},
 		{name: "the JDK's own file, without a JDK", main: "include ${java.home}/conf/security/java.security"},
 		{name: "the JDK's own file", main: strict + "include ${java.home}/conf/security/java.security", javaHome: "/jdk"},
+		{name: "the same in a stale JAVA_HOME", main: "include ${java.home}/conf/security/java.security", javaHome: "/old"},
 		{name: "a file of the JDK", main: "include ${java.home}/conf/security/fips", javaHome: "/jdk", what: restricts},
 		{name: "the same without a JDK", main: "include ${java.home}/conf/security/fips", what: "${java.home}"},
 		{name: "another property of the JVM", main: "include profile${os.name}", what: "${os.name}"},
@@ -70,6 +71,8 @@ func TestIncludedSecurityProperties(t *testing.T) {
 		{name: "a property in the option", main: strict, what: restricts,
 			options: "-Dd=conf -Djava.security.properties=${d}/main"},
 		{name: "the same without a value", main: strict, options: "-Djava.security.properties=conf/main${d}"},
+		{name: "the same with a property of the JVM", what: "${java.home}",
+			options: "-Djava.security.properties=${java.home}/conf/security/fips"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			if err := os.WriteFile("conf/main", []byte(test.main), 0o600); err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 )
@@ -16,6 +17,18 @@ func Join(dir, name string) string {
 		return dir + name
 	}
 	return dir + "/" + name
+}
+
+// RealPath returns the absolute path without symbolic links. Unlike filepath.Abs, it does not clean path first.
+func RealPath(path string) (string, error) {
+	if !filepath.IsAbs(path) {
+		dir, err := os.Getwd()
+		if err != nil {
+			return "", err
+		}
+		path = Join(dir, path)
+	}
+	return filepath.EvalSymlinks("/" + strings.Trim(path, "/")) // Java ignores a slash after the name of a file
 }
 
 // Split splits path into a parent directory and the name of the entry in it. Like Join it does not clean the path.
