@@ -176,6 +176,7 @@ func TestFailedDiskUnderANewerKafka(t *testing.T) {
 			b.reportD2()
 			b.appendToLog(newerChange)
 		},
+		"the registrations are skipped too":             func(b *usedBroker) { b.appendToLog(newerChange, newerBroker) },
 		"the broker has started beside the failed disk": func(b *usedBroker) { b.startWithoutD2() },
 	}
 	for name, history := range histories {

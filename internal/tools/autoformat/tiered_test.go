@@ -83,6 +83,14 @@ func TestTieredPartitionHasLostItsOnlyReplica(t *testing.T) {
 			b.remove("m", "d1", "d2")
 		}, waitsForDisk},
 		{"its disk has left log.dirs", (*usedBroker).dropD2, waitsForDisk},
+		{"its disk has left log.dirs before it has reported its directory", func(b *usedBroker) {
+			b.assign("b", uuid.Nil, 1)
+			b.dropD2()
+		}, waitsForDisk},
+		{"its disk, with an untiered partition", func(b *usedBroker) {
+			b.assign("c", b.ids[1], 1)
+			b.remove("d2")
+		}, waitsForTiered + mountFirst + segmentsOfB + `[^\n]*also has the only replica of c-0\.[^\n]*\n` + giveUpSegments},
 		{"its disk has failed, and has left log.dirs", func(b *usedBroker) {
 			b.reportD2()
 			b.dropD2()
@@ -94,7 +102,7 @@ func TestTieredPartitionHasLostItsOnlyReplica(t *testing.T) {
 		{"rm -rf *-*", (*usedBroker).removePartitions, waitsForDisk},
 		{"a part of the list of remote segments", func(b *usedBroker) {
 			b.addRemoteMetadata([]int32{1}, []int32{2})
-			b.remove("d2")
+			b.dropD2()
 		}, waitsForDisk},
 		{"one replica of that list", func(b *usedBroker) {
 			b.addRemoteMetadata([]int32{2, 1})
@@ -271,6 +279,13 @@ func TestEachOfferToAcceptNamesTheRemoteSegments(t *testing.T) {
 			})
 		}
 	}
+	for want, settings := range map[string]string{"waits for a leader": "", "cannot ask the leader": withoutLogin} {
+		eachTieredStop(t, "without a metadata log/"+want, func(b *usedBroker) {
+			b.set(settings, "remote.log.storage.system.enable=true")
+			b.removePartitions()
+			b.expect(b.options(), "error.*"+want+".*all remote segments of a tiered partition.*--accept-lost-replicas")
+		})
+	}
 	eachTieredStop(t, "not those of a partition that another broker leads", func(b *usedBroker) {
 		b.assign("c", b.ids[1], 1, 2)
 		b.startLeaderWith(2)
@@ -324,6 +339,19 @@ func TestTieredPartitionHasLostOnlyItsEpochs(t *testing.T) {
 		{"the file was restored", func(b *usedBroker) { b.write(epochsOfB, "0\n1\n0 0\n") }, "nothing$"},
 		{"the file was created empty", func(b *usedBroker) { b.write(epochsOfB, "") }, "nothing$"},
 		{"it has had no records", func(b *usedBroker) { b.write("d2/"+highWatermarksName, "0\n1\nb 0 0\n") }, "nothing$"},
+		{"a power cut has interrupted Kafka while it created the topic again", func(b *usedBroker) {
+			b.assign("b", b.ids[1], 1, 2)
+			l := &timeline{usedBroker: b, topic: uuid.UUID{2}, offset: 100}
+			l.highWatermarks(9)
+			l.recreate()
+			l.append(20, tieredRecord("true"))
+			b.leaveEmptySegment(0)
+		}, "nothing$"},
+		{"a power cut has interrupted a new follower", func(b *usedBroker) {
+			b.follow("b", b.ids[1], 2)
+			b.saveLog()
+			b.leaveEmptySegment(7)
+		}, "nothing$"},
 		{"it is not tiered", func(b *usedBroker) { b.setTiered("false") }, "nothing$"},
 		{"it was reassigned to another broker", func(b *usedBroker) { b.assign("b", uuid.UUID{8}, 2) }, "nothing$"},
 	} {

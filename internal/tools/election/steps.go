@@ -111,10 +111,10 @@ func (p Plan) emptySteps() []Step {
 	if len(p) == 0 {
 		return nil
 	}
-	return []Step{{Text: fmt.Sprintf("No replica of %s is left. After the elections, start %s on new disks. "+
-		"If format --auto then holds a broker, accept the loss with the command that it prints. "+
-		"But first rebuild any partition with tiered storage as in docs/replace-a-disk.md, or Kafka deletes its remote "+
-		"segments.",
+	return []Step{{Text: fmt.Sprintf("No replica of %s is left. If a partition has tiered storage, "+
+		"rebuild it as in docs/replace-a-disk.md, or Kafka deletes its remote segments. "+
+		"After the elections, start %s on new disks. "+
+		"If format --auto then holds a broker, accept the loss with the command that it prints.",
 		p.counted(), problem.Named("broker", p.lostBrokers()))}}
 }
 
