@@ -140,8 +140,9 @@ func (w *world) writeVolume(n *node, v *volume, path string) {
 		r.writeFiles(filepath.Join(path, name))
 	}
 	for _, name := range v.emptied {
-		must(os.MkdirAll(filepath.Join(path, name), 0o755))                                // the operator may have copied a replica there
-		writeFile(filepath.Join(path, name), segmentName(0)+".deleted", []byte("records")) // left from retention
+		must(os.MkdirAll(filepath.Join(path, name), 0o755)) // the operator may have copied a replica there
+		leftFromRetention := segmentName(0) + ".deleted"
+		writeFile(filepath.Join(path, name), leftFromRetention, []byte("records"))
 	}
 	if v.hasRun && !v.cleared && n.broker && v != n.volumes[n.metadataDir] {
 		v.highWatermarks.write(path, "replication-offset-checkpoint")

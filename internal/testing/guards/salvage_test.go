@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
@@ -186,6 +187,9 @@ func (w *world) bootSalvaging(n *node) []refusal {
 func (w *world) salvage(r refusal) (changed bool) {
 	if printedLostDisk.MatchString(r.text) {
 		return w.mount(r.node) || w.giveUpDisk(r)
+	}
+	if strings.Contains(r.text, "only to give up the remote segments too") {
+		return w.mount(r.node) || w.rebuildOrGiveUp(r)
 	}
 	if printedTopicIDCopy.MatchString(r.text) {
 		return w.copyTopicIDs(r.node)

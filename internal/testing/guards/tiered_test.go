@@ -49,26 +49,37 @@ func (w *world) excuseUploadsOf(n *node) {
 	}
 }
 
-var printedRemoteSegments = regexp.MustCompile(`without a replica, Kafka would delete all remote segments of .*`)
+var (
+	printedRemoteSegments = regexp.MustCompile(`Kafka would delete all remote segments of .*\. To keep them`)
+	printedRebuildStep    = regexp.MustCompile(`^These tiered partitions have no replica left`)
+)
 
 // rebuildOrGiveUp takes one of the ways out for tiered partitions whose disk does not return.
 func (w *world) rebuildOrGiveUp(r refusal) bool {
-	named := w.partitionsIn(printedRemoteSegments.FindString(r.text))
-	rebuilds := oneIn(w.random, 2)
+	return w.rebuildAll(w.partitionsIn(printedRemoteSegments.FindString(r.text))) || r.node.acceptLoss()
+}
+
+// rebuildAll follows the page for these partitions, or gives up all of them.
+func (w *world) rebuildAll(named []partition) (rebuilt bool) {
+	rebuilt = oneIn(w.random, 2)
 	for _, p := range named {
-		rebuilds = rebuilds && w.uploads[p.name] != nil
+		rebuilt = rebuilt && w.uploads[p.name] != nil
 	}
 	for _, p := range named {
-		if !rebuilds {
+		if rebuilt {
+			w.rebuild(p, w.node(p.Replicas.At(0)))
+		} else {
 			w.lossAccepted[p.name] = true
-			continue
 		}
-		for _, v := range r.node.volumes { // the page first moves out what is left of the partition
-			v.emptied = slices.DeleteFunc(v.emptied, func(name string) bool { return name == p.name })
-			v.written = false
-		}
-		v := r.node.volumes[r.node.logDirs[0]]
-		v.replicas[p.name] = &replica{topicID: p.topic.ID, last: w.uploads[p.name], ledEpoch: noEpoch}
 	}
-	return rebuilds || r.node.acceptLoss()
+	return rebuilt
+}
+
+func (w *world) rebuild(p partition, n *node) {
+	for _, v := range n.volumes { // the page first moves out what is left of the partition
+		v.emptied = slices.DeleteFunc(v.emptied, func(name string) bool { return name == p.name })
+		v.written = false
+	}
+	n.wasWorking = false
+	n.volumes[n.logDirs[0]].replicas[p.name] = &replica{topicID: p.topic.ID, last: w.uploads[p.name], ledEpoch: noEpoch}
 }

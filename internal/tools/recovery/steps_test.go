@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"kstorage/internal/base/shell"
+	"kstorage/internal/config"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/testing/crashdisk"
 )
@@ -20,6 +21,11 @@ func TestStepsFitTheNodes(t *testing.T) {
 	offline.PartitionID = 0
 	offline.Replicas = []int32{4, 5}
 	offline.Leader = -1
+	tiered := func() *history { // t7-0 is on the brokers 4 and 5
+		return bootstrapped(t).records(&record.Config{
+			ResourceType: config.OfTopic, ResourceName: "t7", Name: "remote.storage.enable", Value: new("true"),
+		})
+	}
 	for reason, test := range map[string]struct {
 		log        *history
 		copies     map[int]*history
@@ -63,6 +69,11 @@ func TestStepsFitTheNodes(t *testing.T) {
 			options: Options{Lost: []int32{5}}, has: "--brokers 1 "},
 		"an offline partition gets an election": {log: bootstrapped(t).records(offline),
 			options: Options{Heard: callsOf(4, 5)}, has: `\$kstorage elect`},
+		"a tiered partition without a replica is rebuilt first": {log: tiered(), options: Options{LostDisks: []int32{4, 5}},
+			has: "^These tiered partitions have no replica left: t7-0"},
+		"not one that may have a replica": {log: tiered(), options: Options{LostDisks: []int32{4}, Lost: []int32{5}},
+			lacks: "tiered"},
+		"nor an untiered one": {log: bootstrapped(t), options: Options{LostDisks: []int32{4, 5}}, lacks: "tiered"},
 		"an only voter that has run just starts": {log: loneVoter(t).broker(4).broker(5).topic(7),
 			has: "^Start node 1.*$"},
 	} {
