@@ -33,21 +33,6 @@ func List(fsys disk.FS, path string) (Log, error) {
 	return Log{fsys: fsys, path: path, entries: entries}, nil
 }
 
-// ShowsEachKindOfFile reports whether a partition has its topic id, its leader epochs and a segment. It is quicker than
-// List, because it stops reading as soon as it has seen them. After false, only List can tell whether one is missing.
-func ShowsEachKindOfFile(path string) bool {
-	var hasTopicID, hasEpochs, hasSegment bool
-	for name := range disk.Names(path) {
-		hasTopicID = hasTopicID || name == TopicIDName
-		hasEpochs = hasEpochs || name == EpochsName
-		hasSegment = hasSegment || strings.HasSuffix(name, RecordsSuffix)
-		if hasTopicID && hasEpochs && hasSegment {
-			return true
-		}
-	}
-	return false
-}
-
 func (l Log) has(name string) bool {
 	_, found := slices.BinarySearchFunc(l.entries, name, func(e fs.DirEntry, name string) int {
 		return strings.Compare(e.Name(), name)

@@ -63,9 +63,9 @@ func TestHasSegment(t *testing.T) {
 }
 
 // The quick look must never pass a partition in which the listing would miss a file.
-func TestShowsEachKindOfFile(t *testing.T) {
+func TestGlance(t *testing.T) {
 	whole := files{TopicIDName: "", EpochsName: "", at10 + ".log": ""}
-	if !ShowsEachKindOfFile(whole.write(t)) {
+	if dir := whole.write(t); !LooksWhole(dir) || !LooksClosed(disk.OS, dir) {
 		t.Error("a whole partition has not passed")
 	}
 	for name := range whole {
@@ -73,8 +73,23 @@ func TestShowsEachKindOfFile(t *testing.T) {
 		delete(rest, name)
 		rest[at0+".log.deleted"] = "records"
 		log := rest.list(t)
-		if ShowsEachKindOfFile(log.path) || (log.HasTopicID() && log.HasEpochs() && log.HasSegment()) {
+		isListedAsWhole := log.HasTopicID() && log.HasEpochs() && log.HasSegment()
+		if isListedAsWhole || LooksWhole(log.path) || LooksClosed(disk.OS, log.path) {
 			t.Errorf("a partition without %s has passed", name)
+		}
+	}
+}
+
+// Only the time index of the newest segment counts.
+func TestGlanceSeesAnUnclosedSegment(t *testing.T) {
+	untrimmed := string(make([]byte, 120))
+	for segment, want := range map[string]bool{at0: false, at10: false, at20: true} {
+		log := files{
+			TopicIDName: "", EpochsName: "", at0 + ".log": "r", at10 + ".log": "r", at20 + ".log": "r", at20 + ".index": "",
+			segment + ".timeindex": untrimmed,
+		}.list(t)
+		if _, isUnclosed := log.Unclosed(); isUnclosed != want || LooksClosed(disk.OS, log.path) == want {
+			t.Errorf("with zeros in the time index of %s, the two ways do not both find %v", segment, want)
 		}
 	}
 }
