@@ -149,7 +149,8 @@ func TestLenientFailsOnlyTheListenerThatNeedsAnUnreadableSecret(t *testing.T) {
 // TestNeededSettingsAreComplete fails when a tool begins to name a setting whose problems are only warnings. The tool
 // would get the default in place of an invalid value.
 func TestNeededSettingsAreComplete(t *testing.T) {
-	readAsText := []string{"authorizer.class.name", "delete.topic.enable"} // with Plugin, which has no default
+	// The tools read these with Plugin or Has, which have no default.
+	readAsText := []string{"authorizer.class.name", "delete.topic.enable", "remote.log.storage.system.enable"}
 	l := newLoader(Input{Lenient: true}, nil)
 	for _, dir := range []string{
 		"../tools/autoformat", "../tools/recovery", "../tools/container", "../tools/listener", "../../format",
