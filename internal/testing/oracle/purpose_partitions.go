@@ -146,7 +146,8 @@ func (c *change) reassignsAgain() (metadata.Partition, bool) {
 		directories = append(directories, cmp.Or(c.old.Directory(id), c.theirs.Directory(id)))
 	}
 	p.Directories = metadata.DirectoriesOf(directories...)
-	if p.ELR = sorted(minus(join(c.old.ELR, c.old.ISR), p.ISR)); !c.withELR() || c.commits(p) {
+	p.ELR = sorted(minus(join(c.old.ELR, c.old.ISR), p.ISR))
+	if !c.withELR() || c.commits(p) {
 		p.ELR = none
 	}
 	if !p.ISR.Contains(p.Leader) || !canLead(c.image, &p, p.Leader) { // Kafka can leave a leader in a lost directory
