@@ -11,8 +11,8 @@
 //	    00000000000000000000.index
 //	    00000000000000000000.timeindex
 //
-// A broker can have thousands of partitions, and its start waits for these reads. So LooksWhole and LooksClosed pass a
-// healthy partition quickly. List shows what any other one lacks, and only the methods that say so open a file.
+// A broker can have thousands of partitions, and its start waits for these reads. So ShowsAllFiles and LooksClosed
+// pass a healthy partition quickly. List shows what any other one lacks, and only the methods that say so open a file.
 //
 // Package logdir finds the partitions of a log directory. Package raftlog reads and writes the metadata log.
 package partitionlog

@@ -67,8 +67,8 @@ func (l Log) isBeingReplaced(entry fs.DirEntry) bool {
 // Segments returns the segments, oldest first.
 func (l Log) Segments() (segments []Segment) {
 	for _, entry := range l.entries {
-		if segment, ok := l.segmentOf(entry); ok {
-			segments = append(segments, segment)
+		if isRecordsFile(entry.Name()) {
+			segments = append(segments, segmentOf(l.fsys, l.path, entry.Name()))
 		}
 	}
 	return segments
@@ -76,16 +76,11 @@ func (l Log) Segments() (segments []Segment) {
 
 func (l Log) newest() (Segment, bool) {
 	for _, entry := range slices.Backward(l.entries) {
-		if segment, ok := l.segmentOf(entry); ok {
-			return segment, true
+		if isRecordsFile(entry.Name()) {
+			return segmentOf(l.fsys, l.path, entry.Name()), true
 		}
 	}
 	return Segment{}, false
-}
-
-func (l Log) segmentOf(entry fs.DirEntry) (Segment, bool) {
-	name, isSegment := strings.CutSuffix(entry.Name(), RecordsSuffix)
-	return Segment{fsys: l.fsys, dir: l.path, name: name}, isSegment
 }
 
 // Unclosed returns the newest segment, if it has records and an offset index, and Kafka has not closed it. It reads the

@@ -55,6 +55,7 @@ func TestHasSegment(t *testing.T) {
 		{at0 + ".log.deleted", "records", false},
 		{at0 + ".log.cleaned", "records", false},
 		{at0 + ".index.deleted", "", false},
+		{at0 + ".bak.log", "records", false},
 	} {
 		if got := (files{c.name: c.content}).list(t).HasSegment(); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
@@ -64,17 +65,17 @@ func TestHasSegment(t *testing.T) {
 
 // The quick look must never pass a partition in which the listing would miss a file.
 func TestGlance(t *testing.T) {
-	whole := files{TopicIDName: "", EpochsName: "", at10 + ".log": ""}
-	if dir := whole.write(t); !LooksWhole(dir) || !LooksClosed(disk.OS, dir) {
-		t.Error("a whole partition has not passed")
+	all := files{TopicIDName: "", EpochsName: "", at10 + ".log": ""}
+	if dir := all.write(t); !ShowsAllFiles(dir) || !LooksClosed(disk.OS, dir) {
+		t.Error("a partition with all its files has not passed")
 	}
-	for name := range whole {
-		rest := maps.Clone(whole)
+	for name := range all {
+		rest := maps.Clone(all)
 		delete(rest, name)
 		rest[at0+".log.deleted"] = "records"
 		log := rest.list(t)
-		isListedAsWhole := log.HasTopicID() && log.HasEpochs() && log.HasSegment()
-		if isListedAsWhole || LooksWhole(log.path) || LooksClosed(disk.OS, log.path) {
+		listsAll := log.HasTopicID() && log.HasEpochs() && log.HasSegment()
+		if listsAll || ShowsAllFiles(log.path) || LooksClosed(disk.OS, log.path) {
 			t.Errorf("a partition without %s has passed", name)
 		}
 	}
@@ -90,6 +91,33 @@ func TestGlanceSeesAnUnclosedSegment(t *testing.T) {
 		}.list(t)
 		if _, isUnclosed := log.Unclosed(); isUnclosed != want || LooksClosed(disk.OS, log.path) == want {
 			t.Errorf("with zeros in the time index of %s, the two ways do not both find %v", segment, want)
+		}
+	}
+}
+
+// A file system may yield the names in any order.
+func TestGlanceKeepsTheNewestSegment(t *testing.T) {
+	for _, names := range [][]string{{at10 + ".log", at20 + ".log"}, {at20 + ".log", at10 + ".log"}} {
+		var g glance
+		for _, name := range names {
+			g.add(name)
+		}
+		if g.newest != at20+".log" {
+			t.Errorf("after %q, the newest segment is %q", names, g.newest)
+		}
+	}
+}
+
+func TestCopyOfASegmentHidesNoUnclosedOne(t *testing.T) {
+	for _, copied := range []string{at10 + ".bak.log", at10 + ".old.log", at10 + "-bak.log", at20 + ".bak.log"} {
+		log := files{
+			TopicIDName: "", EpochsName: "", at0 + ".log": "r", at10 + ".log": "r", at10 + ".index": "",
+			at10 + ".timeindex": string(make([]byte, 120)), copied: "r",
+		}.list(t)
+		segment, isUnclosed := log.Unclosed()
+		looksClosed := LooksClosed(disk.OS, log.path)
+		if !isUnclosed || segment.name != at10 || looksClosed {
+			t.Errorf("beside %s: Unclosed returns %q and %v, LooksClosed %v", copied, segment.name, isUnclosed, looksClosed)
 		}
 	}
 }

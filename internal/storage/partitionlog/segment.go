@@ -2,6 +2,7 @@ package partitionlog
 
 import (
 	"strconv"
+	"strings"
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/kraft/record"
@@ -19,6 +20,17 @@ type Segment struct {
 	fsys disk.FS
 	dir  string // of the partition
 	name string // its first offset, padded with zeros
+}
+
+// isRecordsFile reports whether a file has the records of a segment. Kafka never reads a copy such as N.bak.log. It
+// takes the offset before the first dot, and opens N.log.
+func isRecordsFile(name string) bool {
+	offset, hasSuffix := strings.CutSuffix(name, RecordsSuffix)
+	return hasSuffix && !strings.Contains(offset, ".")
+}
+
+func segmentOf(fsys disk.FS, dir, recordsFile string) Segment {
+	return Segment{fsys: fsys, dir: dir, name: strings.TrimSuffix(recordsFile, RecordsSuffix)}
 }
 
 // Name returns the name of the segment's file with a suffix. Names with one suffix sort as the offsets do.
