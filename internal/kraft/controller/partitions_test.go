@@ -132,6 +132,42 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+// The change that ends a reassignment compares the ISR that is left with the minimum of the replicas that are left.
+func TestEligibleReplicasAtTheEndOfAReassignment(t *testing.T) {
+	of := metadata.BrokersOf
+	for _, test := range []struct {
+		reason       string
+		p            metadata.Partition
+		isr, wantELR metadata.Brokers
+	}{
+		{
+			"without the removed replica, the ISR is too small",
+			metadata.Partition{Replicas: of(1, 2, 3, 4), Adding: of(4), Removing: of(3), ISR: of(1, 2, 3)},
+			of(1, 3, 4), of(2),
+		},
+		{
+			"the two replicas that are left commit records, so an entry that Kafka has left is outdated",
+			metadata.Partition{Replicas: of(1, 2, 3), Adding: of(2), Removing: of(3), ISR: of(1, 3), ELR: of(5)},
+			of(1, 2, 3), of(),
+		},
+	} {
+		t.Run(test.reason, func(t *testing.T) {
+			w := newWorld(t, withELR...)
+			w.append(topicOf(1, 2, 3))
+			w.append([]record.Record{configOf(config.OfTopic, "t1", minInSyncReplicas, "3")})
+			p := test.p
+			p.Leader = 1
+			p.Directories = metadata.DirectoriesOf(make([]uuid.UUID, p.Replicas.Len())...)
+			want := propose(uuid.UUID{0: 1, 1: 1}, &p)
+			want.ISR = test.isr
+			next := w.c.draft(0).nextState(&want)
+			if next.Reassigning() || next.ELR != test.wantELR {
+				t.Errorf("the replicas are %v, and the ELR is %v", next.Replicas.IDs(), next.ELR.IDs())
+			}
+		})
+	}
+}
+
 var (
 	withoutELR = []record.Record{feature("metadata.version", 33)}
 	withELR    = []record.Record{feature("metadata.version", 33), feature(metadata.EligibleReplicasFeature, 1)}
