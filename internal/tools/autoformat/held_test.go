@@ -354,3 +354,51 @@ func TestOlderRecoveryPointsShowADeletedPartition(t *testing.T) {
 		})
 	}
 }
+
+// Kafka never removes a -stray copy, so it may be from an accident long ago.
+func TestStrayCopyExcusesAMissingPartitionOnlyIfItIsNew(t *testing.T) {
+	const hour = 3600
+	erased := func(l *timeline, at int) {
+		l.recoveryPoints(at, withB)
+		l.writeAt(at+5, "d2/"+highWatermarksName, onlyC)
+		l.createPartition("d2/c-0")
+	}
+	listed := func(l *timeline, at int) {
+		l.highWatermarks(at)
+		l.appendToLog(newerChange)
+	}
+	for _, c := range []struct {
+		name        string
+		checkpoints func(l *timeline, at int)
+		age         int // the seconds from the rename to the checkpoints
+		want        string
+	}{
+		{"older than the recovery points", erased, hour, `error.*has lost replicas.*the newest records: b-0\n`},
+		{"newer, with old files", erased, -hour, `nothing$`},
+		{"under a newer Kafka, older than the high watermarks", listed, hour, `error.*it lacks b-0`},
+		{"under a newer Kafka, newer", listed, -hour, `nothing\n`},
+	} {
+		runOnFakeTime(t, c.name, func(t *testing.T) {
+			b := newUsedBroker(t, "broker")
+			must(t, os.Chtimes(b.path("d2/b-0"), second(0), second(0)))
+			must(t, os.Rename(b.path("d2/b-0"), b.path("d2/b-0.0123abcd-stray")))
+			parent, err := os.Stat(b.path("d2")) // no call sets the time of a rename, so the checkpoints follow it
+			must(t, err)
+			renamed := int(parent.ModTime().Unix() - second(0).Unix())
+			c.checkpoints(&timeline{usedBroker: b}, renamed+c.age)
+			b.expect(b.options(), c.want)
+		})
+	}
+}
+
+func TestStrayCopyWithoutProofOfItsAgeIsAnExcuse(t *testing.T) {
+	c := content{forData: true, partitions: []string{"b-0.0123abcd-stray"}}
+	c.strayed = readStrays(t.TempDir(), c.partitions)
+	if !c.mayHaveStrayedSince(second(0), "b-0") {
+		t.Error("a copy whose time cannot be read counts as old")
+	}
+	c.strayed[c.partitions[0]] = second(0)
+	if !c.mayHaveStrayedSince(second(0), "b-0") {
+		t.Error("a copy from the same tick of a coarse clock counts as old")
+	}
+}
