@@ -99,6 +99,18 @@ func TestTieredPartitionHasLostItsOnlyReplica(t *testing.T) {
 			b.remove("d2/b-0", "d1/meta.properties", "d1/a-0")
 			b.mkdir("d1/meta.properties")
 		}, waitsForDisk},
+		{"its disk has left log.dirs, beside a failed disk", func(b *usedBroker) {
+			b.remove("d1/meta.properties")
+			b.mkdir("d1/meta.properties")
+			b.set("log.dirs=$/d1,$/d3")
+		}, waitsForDisk},
+		{"its directory, while a failed disk has the list of remote segments", func(b *usedBroker) {
+			b.addRemoteMetadata([]int32{1}, []int32{1})
+			b.assign("b", b.ids[0], 1)
+			b.write("d1/"+highWatermarksName, "0\n2\na 0 7\nb 0 7\n")
+			b.remove("d2/b-0")
+			b.failD2()
+		}, waitsForDisk},
 		{"rm -rf *-*", (*usedBroker).removePartitions, waitsForDisk},
 		{"a part of the list of remote segments", func(b *usedBroker) {
 			b.addRemoteMetadata([]int32{1}, []int32{2})
@@ -318,6 +330,8 @@ func TestTieredPartitionHasLostOnlyItsEpochs(t *testing.T) {
 		refused = `error\n[^\n]*would delete the remote segments[^\n]* lack leader-epoch-checkpoint: b-0\n`
 		move    = `if kafka-topics.sh [^\n]*move it out of all log directories[^\n]*\notherwise `
 		page    = `follow "If a tiered partition has lost its leader epochs" in docs/replace-a-disk.md$`
+
+		highWatermarks = "d2/" + highWatermarksName
 	)
 	for _, c := range []struct {
 		name  string
@@ -331,6 +345,14 @@ func TestTieredPartitionHasLostOnlyItsEpochs(t *testing.T) {
 			b.remove("m")
 		}, refused + move + page},
 		{"under a newer Kafka", func(b *usedBroker) { b.appendToLog(newerChange) }, refused + page},
+		{"the high watermarks were deleted too", func(b *usedBroker) { b.remove(highWatermarks) }, refused + page},
+		{"they are corrupt", func(b *usedBroker) { b.write(highWatermarks, "\x00\x00") }, refused + page},
+		{"they were emptied", func(b *usedBroker) { b.write(highWatermarks, "") }, refused + page},
+		{"they were deleted, and all local records have expired", func(b *usedBroker) {
+			b.remove(highWatermarks)
+			b.leaveEmptySegment(7)
+			b.write(idFileOfB, idFile(2))
+		}, refused + page},
 
 		{"it was moved out while another broker leads", func(b *usedBroker) {
 			b.startLeaderWith(2)
@@ -339,6 +361,19 @@ func TestTieredPartitionHasLostOnlyItsEpochs(t *testing.T) {
 		{"the file was restored", func(b *usedBroker) { b.write(epochsOfB, "0\n1\n0 0\n") }, "nothing$"},
 		{"the file was created empty", func(b *usedBroker) { b.write(epochsOfB, "") }, "nothing$"},
 		{"it has had no records", func(b *usedBroker) { b.write("d2/"+highWatermarksName, "0\n1\nb 0 0\n") }, "nothing$"},
+		{"it has had no records, and the high watermarks were deleted", func(b *usedBroker) {
+			b.remove(highWatermarks)
+			b.leaveEmptySegment(0)
+			b.write(idFileOfB, idFile(2))
+		}, "nothing$"},
+		{"only the high watermarks are still missing", func(b *usedBroker) {
+			b.remove(highWatermarks)
+			b.write(epochsOfB, "0\n1\n0 0\n")
+		}, "nothing$"},
+		{"it is not tiered, and the high watermarks were deleted", func(b *usedBroker) {
+			b.remove(highWatermarks)
+			b.setTiered("false")
+		}, "nothing$"},
 		{"a power cut has interrupted Kafka while it created the topic again", func(b *usedBroker) {
 			b.assign("b", b.ids[1], 1, 2)
 			l := &timeline{usedBroker: b, topic: uuid.UUID{2}, offset: 100}
