@@ -42,13 +42,11 @@ var (
 		"cannot see the log of another controller"}
 	strayFollower = excuse{"another broker leads a partition that has lost partition.metadata", "format-auto.md",
 		"A leader that fails before this broker has fetched"}
-	formattedByHand = excuse{"a step formats the disk of a tiered partition without --auto", "disaster-recovery.md",
-		"may format that node without `--auto`"}
 
 	excuses = []excuse{
 		unheardCluster, loneStatic, notInFstab, unseenTwin, deletedLog, untriedVoters, staticTwin, splitNetwork,
 		uncopiedVoter, untriedBrokers, brokerOutOfReach, voterOutOfReach, unresolvedBroker, outdatedISR, brokerTwin,
-		strayFollower, formattedByHand,
+		strayFollower,
 	}
 )
 

@@ -38,6 +38,9 @@ func TestKnownAccidents(t *testing.T) {
 	})
 	oneDisk := with(three, func(s *shape) { s.dataDisks = 1 })
 	tiered := with(unreplicated, func(s *shape) { s.tiered = true })
+	staticPair := shape{
+		voters: 2, brokers: 1, static: true, combined: true, replicas: 1, dataDisks: 1, minISR: 1, minISRFrom: inFiles,
+	}
 	production := shape{
 		voters: 3, combined: true, replicas: 3, dataDisks: 1, minISR: 2, minISRFrom: inFiles, elr: true,
 	}
@@ -209,6 +212,15 @@ func TestKnownAccidents(t *testing.T) {
 			scenario{with(loneStatic, func(s *shape) { s.combined = true }),
 				[]accident{after(logRemoved, 1), after(topicIDRemoved, 1)}, boot},
 			"recover: yes"},
+		{"one of two static voters loses its log, and the partition.metadata of an only replica",
+			scenario{staticPair, []accident{after(logRemoved, 2), after(topicIDRemoved, 2)}, boot},
+			"a voter names its replicas before the voters"},
+		{"it loses its log, and the only replica of a tiered partition",
+			scenario{with(staticPair, func(s *shape) {
+				s.brokers = 0 // so that the voter keeps another partition, and is named in --lost
+				s.tiered = true
+			}), []accident{after(logRemoved, 1), {kind: replicaRemoved, node: 1, disk: 1}}, boot},
+			"recover: a lost broker lacks a tiered partition"},
 		{"the last replica in sync crashes, and keeps only meta.properties",
 			scenario{three, []accident{after(hostDead, 12), after(filesRemoved, 11)}, boot}, "plan: an election is run"},
 		{"a voter is deaf",
@@ -257,6 +269,13 @@ func TestKnownAccidents(t *testing.T) {
 // ISR early, and so delete that broker's records.
 func TestOppositeOrders(t *testing.T) {
 	if o := runSeed(t, 7105854); o.counts["a stop takes a best log away"] == 0 {
+		t.Errorf("the seed no longer reaches that step: %v", o.counts)
+	}
+}
+
+// The steps of recover have let a static voter accept the loss of a replica that only lacked its partition.metadata.
+func TestStepsAcceptNoUnnamedLoss(t *testing.T) {
+	if o := runSeed(t, 6000744); o.counts["a voter names its replicas before the voters"] == 0 {
 		t.Errorf("the seed no longer reaches that step: %v", o.counts)
 	}
 }

@@ -80,6 +80,7 @@ func (v *volume) copiesOf(p partition) []*replica {
 var (
 	printedTopicIDCommand = regexp.MustCompile(`missing files: kstorage format --auto .*--write-topic-ids`)
 	printedTopicIDCopy    = regexp.MustCompile(`copy partition.metadata with cp -p`)
+	printedBeforeVoters   = regexp.MustCompile(`the replicas of broker \d+, .*, and for `)
 )
 
 // writeTopicIDs makes the node's next boots run the printed command.
@@ -185,6 +186,10 @@ func (w *world) bootSalvaging(n *node) []refusal {
 }
 
 func (w *world) salvage(r refusal) (changed bool) {
+	isBeforeVoters := printedBeforeVoters.MatchString(r.text)
+	if isBeforeVoters {
+		w.count("a voter names its replicas before the voters")
+	}
 	if printedLostDisk.MatchString(r.text) {
 		return w.mount(r.node) || w.giveUpDisk(r)
 	}
@@ -194,5 +199,8 @@ func (w *world) salvage(r refusal) (changed bool) {
 	if printedTopicIDCopy.MatchString(r.text) {
 		return w.copyTopicIDs(r.node)
 	}
-	return printedTopicIDCommand.MatchString(r.text) && w.writeTopicIDs(r.node)
+	if printedTopicIDCommand.MatchString(r.text) {
+		return w.writeTopicIDs(r.node)
+	}
+	return isBeforeVoters && (w.mount(r.node) || w.rebuildNamed(r))
 }

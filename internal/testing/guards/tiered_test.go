@@ -3,6 +3,7 @@ package guards
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/record"
@@ -39,16 +40,6 @@ func (w *world) checkEmptyReplica(p partition, n *node) {
 	delete(w.uploads, p.name)
 }
 
-// excuseUploadsOf is for a node that is formatted without the guards.
-func (w *world) excuseUploadsOf(n *node) {
-	for p := range w.committedPartitions() {
-		if w.uploads[p.name] != nil && p.Replicas.Contains(n.id) && !n.keepsRecords(p) {
-			w.excuse(formattedByHand)
-			delete(w.uploads, p.name)
-		}
-	}
-}
-
 var (
 	printedRemoteSegments = regexp.MustCompile(`Kafka would delete all remote segments of .*\. To keep them`)
 	printedRebuildStep    = regexp.MustCompile(`^These tiered partitions have no replica left`)
@@ -56,7 +47,13 @@ var (
 
 // rebuildOrGiveUp takes one of the ways out for tiered partitions whose disk does not return.
 func (w *world) rebuildOrGiveUp(r refusal) bool {
-	return w.rebuildAll(w.partitionsIn(printedRemoteSegments.FindString(r.text))) || r.node.acceptLoss()
+	return w.rebuildNamed(r) || (strings.Contains(r.text, "--accept-lost-replicas") && r.node.acceptLoss())
+}
+
+// rebuildNamed reports false if the operator gives up the remote segments instead, or if the refusal names none.
+func (w *world) rebuildNamed(r refusal) bool {
+	named := w.partitionsIn(printedRemoteSegments.FindString(r.text))
+	return len(named) > 0 && w.rebuildAll(named)
 }
 
 // rebuildAll follows the page for these partitions, or gives up all of them.

@@ -294,7 +294,6 @@ func (w *world) createCluster() {
 
 // formatByHand is format --cluster-id --ignore-formatted, which has no guards.
 func (w *world) formatByHand(n *node) {
-	w.excuseUploadsOf(n)
 	for _, dir := range n.directories() {
 		v := n.volumes[dir]
 		if v.clusterID == "" {

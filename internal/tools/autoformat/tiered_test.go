@@ -90,7 +90,8 @@ func TestTieredPartitionHasLostItsOnlyReplica(t *testing.T) {
 		{"its disk, with an untiered partition", func(b *usedBroker) {
 			b.assign("c", b.ids[1], 1)
 			b.remove("d2")
-		}, waitsForTiered + mountFirst + segmentsOfB + `[^\n]*also has the only replica of c-0\.[^\n]*\n` + giveUpSegments},
+		}, `error.*remote segments of b-0, and a missing disk has the only replica of c-0\n` + mountFirst + segmentsOfB +
+			`[^\n]*also has the only replica of c-0\.[^\n]*\n` + giveUpSegments},
 		{"its disk has failed, and has left log.dirs", func(b *usedBroker) {
 			b.reportD2()
 			b.dropD2()

@@ -21,11 +21,12 @@ func TestStepsFitTheNodes(t *testing.T) {
 	offline.PartitionID = 0
 	offline.Replicas = []int32{4, 5}
 	offline.Leader = -1
-	tiered := func() *history { // t7-0 is on the brokers 4 and 5
-		return bootstrapped(t).records(&record.Config{
-			ResourceType: config.OfTopic, ResourceName: "t7", Name: "remote.storage.enable", Value: new("true"),
-		})
+	remoteStorage := &record.Config{ // t7-0 is on the brokers 4 and 5
+		ResourceType: config.OfTopic, ResourceName: "t7", Name: "remote.storage.enable", Value: new("true"),
 	}
+	tiered := func() *history { return bootstrapped(t).records(remoteStorage) }
+	staticUntiered := func() *history { return staticQuorum().broker(4).broker(5).topic(7) }
+	staticTiered := func() *history { return staticUntiered().records(remoteStorage) }
 	for reason, test := range map[string]struct {
 		log        *history
 		copies     map[int]*history
@@ -74,6 +75,14 @@ func TestStepsFitTheNodes(t *testing.T) {
 		"not one that may have a replica": {log: tiered(), options: Options{LostDisks: []int32{4}, Lost: []int32{5}},
 			lacks: "tiered"},
 		"nor an untiered one": {log: bootstrapped(t), options: Options{LostDisks: []int32{4, 5}}, lacks: "tiered"},
+		"a static quorum first checks the disks of lost brokers for it": {log: staticTiered(),
+			options: Options{LostDisks: []int32{4}, Lost: []int32{5}},
+			has:     "^These tiered partitions have replicas only on lost brokers: t7-0", lacks: "no replica left"},
+		"not if their disks are declared lost": {log: staticTiered(), options: Options{LostDisks: []int32{4, 5}},
+			has: "^These tiered partitions have no replica left: t7-0", lacks: "only on lost brokers"},
+		"nor if another broker has a replica": {log: staticTiered(), options: Options{Lost: []int32{5}, Heard: callsOf(4)},
+			lacks: "tiered"},
+		"nor for an untiered partition": {log: staticUntiered(), options: Options{Lost: []int32{4, 5}}, lacks: "tiered"},
 		"an only voter that has run just starts": {log: loneVoter(t).broker(4).broker(5).topic(7),
 			has: "^Start node 1.*$"},
 	} {
