@@ -2,6 +2,7 @@ package security
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"os/user"
@@ -24,6 +25,12 @@ const securityFileProperty = "java.security.properties"
 // jdkSecurityFile has Java's defaults. Java reads it with or without the option, and kstorage does not require it.
 const jdkSecurityFile = "${java.home}/conf/security/java.security"
 
+// Java has no such limits. But files that each include the next one twice take exponential time.
+const (
+	maxIncludeDepth = 16
+	maxIncludes     = 100 // a file counts each time that it is included
+)
+
 // securityProperty is the value of a security property, and the line that has set it.
 type securityProperty struct{ value, where string }
 
@@ -33,6 +40,7 @@ type securityFiles struct {
 	system   map[string]systemProperty
 	option   string // names the option and its variable
 	inEffect map[string]securityProperty
+	includes int // how many include lines have been followed
 }
 
 // readSecurityFile returns the properties that the file of -Djava.security.properties sets. The problem is a file that
@@ -43,12 +51,22 @@ func readSecurityFile(get Lookup, system map[string]systemProperty) (map[string]
 		get: get, system: system, inEffect: map[string]securityProperty{},
 		option: fmt.Sprintf("(-D%s in %s)", securityFileProperty, file.variable),
 	}
-	path, unset := f.expand(strings.TrimPrefix(file.value, "="))
+	value, unset := f.expand(strings.TrimPrefix(file.value, "="))
 	if len(unset) > 0 {
 		return nil, onlyJavaKnows(file.value, unset, f.option) // Java ignores a path that it cannot expand
 	}
-	path = strings.TrimPrefix(path, "file:")
+	path, err := locateSecurityFile(value)
+	if err != nil {
+		return nil, &problem.Problem{
+			What:  "cannot read the security properties: " + err.Error(),
+			Where: fmt.Sprintf("-D%s in %s", securityFileProperty, file.variable),
+			Fix:   "give the option the path of a local file that has these properties",
+		}
+	}
 	raw, err := textfile.ReadRaw(path)
+	if errors.Is(err, textfile.ErrTooLarge) {
+		return nil, f.unreadable(path, err)
+	}
 	if err != nil {
 		return nil, nil // Java ignores a file that it cannot read
 	}
@@ -60,11 +78,7 @@ func (f *securityFiles) load(path string, raw []byte, includers []string) *probl
 	text, err := textfile.Text(raw)
 	lines, syntaxErr := javaprops.Parse(text)
 	if err := cmp.Or(err, syntaxErr); err != nil {
-		return &problem.Problem{
-			What:  "cannot read the security properties: " + err.Error(),
-			Where: path + " " + f.option,
-			Fix:   textfile.Fix(err, "correct the file"),
-		}
+		return f.unreadable(path, err)
 	}
 	includers = append(slices.Clip(includers), realPath(path))
 	for _, line := range lines {
@@ -78,6 +92,31 @@ func (f *securityFiles) load(path string, raw []byte, includers []string) *probl
 		}
 	}
 	return nil
+}
+
+// unreadable is the problem of a file that exists, but whose size or content kstorage does not accept.
+func (f *securityFiles) unreadable(path string, err error) *problem.Problem {
+	fix := textfile.Fix(err, "correct the file")
+	if errors.Is(err, textfile.ErrTooLarge) {
+		fix = "check that this is the right file, and shorten it"
+	}
+	return &problem.Problem{
+		What: "cannot read the security properties: " + err.Error(), Where: path + " " + f.option, Fix: fix,
+	}
+}
+
+// checkLimits returns a problem if one more include, at this depth, would exceed a limit.
+func (f *securityFiles) checkLimits(depth int, where string) *problem.Problem {
+	p := &problem.Problem{Where: where, Fix: "replace some includes with the lines of their files"}
+	switch {
+	case depth > maxIncludeDepth:
+		p.What = fmt.Sprintf("the security properties have more than %d nested includes", maxIncludeDepth)
+	case f.includes == maxIncludes:
+		p.What = fmt.Sprintf("the security properties have more than %d includes", maxIncludes)
+	default:
+		return nil
+	}
+	return p
 }
 
 // include adds the lines of the file that the last of includers names. Java does not start if it cannot read that file,
@@ -96,7 +135,14 @@ func (f *securityFiles) include(name, where string, includers []string) *problem
 			What: "the file of security properties " + path + " includes itself", Where: where, Fix: "remove that line",
 		}
 	}
+	if p := f.checkLimits(len(includers), where); p != nil {
+		return p
+	}
+	f.includes++
 	raw, err := textfile.ReadRaw(path)
+	if errors.Is(err, textfile.ErrTooLarge) {
+		return f.unreadable(path, err)
+	}
 	if err != nil && name == jdkSecurityFile {
 		return nil
 	}
