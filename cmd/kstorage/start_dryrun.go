@@ -23,7 +23,7 @@ type dryRunResult struct {
 // dryRun reports all obstacles to a start.
 func (s *session) dryRun(ctx context.Context, o *startOptions, in config.Input) error {
 	conf, invalid := config.ParsePartly(in, s.Env)
-	_, err := o.statusAccess(s.OptionFiles)
+	_, err := o.statusAccess(s.OptionFiles, conf)
 	obstacles := errors.Join(invalid, err)
 	if conf == nil {
 		return obstacles

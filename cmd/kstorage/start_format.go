@@ -76,7 +76,7 @@ func (s *session) startAuto(
 	if _, err := node.CheckSettings(conf, s.LocalHostName); err != nil {
 		return err
 	}
-	page, access, err := o.statusPage(s.OptionFiles)
+	page, access, err := o.statusPage(s.OptionFiles, conf)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/textfile"
 	"kstorage/internal/cli"
+	"kstorage/internal/config"
 	"kstorage/internal/server/monitor"
 )
 
@@ -20,9 +21,11 @@ type metricsOptions struct {
 }
 
 // statusPage returns the listener of the status server and its access rules. Both are nil without --metrics-listen.
-func (o *metricsOptions) statusPage(read textfile.RawReader) (net.Listener, *monitor.Access, error) {
+func (o *metricsOptions) statusPage(
+	read textfile.RawReader, conf *config.Config,
+) (net.Listener, *monitor.Access, error) {
 	address := o.metricsListen.Value
-	access, err := o.statusAccess(read)
+	access, err := o.statusAccess(read, conf)
 	if err != nil || address == "" {
 		return nil, nil, err
 	}
@@ -54,7 +57,8 @@ func (o *metricsOptions) addressError(err error) error {
 }
 
 // statusAccess checks the options for metrics without binding the address. It returns nil without --metrics-config.
-func (o *metricsOptions) statusAccess(read textfile.RawReader) (*monitor.Access, error) {
+// conf is nil if a dry run has found it unusable.
+func (o *metricsOptions) statusAccess(read textfile.RawReader, conf *config.Config) (*monitor.Access, error) {
 	listen := o.metricsListen.Value
 	file := o.metricsConfig.Value
 	address, err := net.ResolveTCPAddr("tcp", listen)
@@ -78,5 +82,5 @@ func (o *metricsOptions) statusAccess(read textfile.RawReader) (*monitor.Access,
 			Fix:   textfile.Fix(err, "pass a properties file that this user can read"),
 		}
 	}
-	return monitor.ParseAccess(file, string(text), address)
+	return monitor.ParseAccess(file, string(text), address, conf.IsPlaceholder)
 }

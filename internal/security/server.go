@@ -35,6 +35,12 @@ type Server struct {
 // ReadServer reads the settings of a listener with one of Kafka's security protocols, nil for PLAINTEXT. users finds
 // the users of SCRAM. Errors are *problem.Problem, joined if there are several.
 func ReadServer(protocol string, get Lookup, users Users) (*Server, error) {
+	return ReadNodeServer(protocol, get, users, func(string) bool { return false })
+}
+
+// ReadNodeServer is ReadServer for the listener of a node, which also refuses placeholders as passwords of PLAIN. A
+// command that stands in for the node accepts them, because it may run without the node's secrets.
+func ReadNodeServer(protocol string, get Lookup, users Users, isPlaceholder IsPlaceholder) (*Server, error) {
 	encrypted, hasSASL := protocolParts(protocol)
 	if !encrypted && !hasSASL {
 		return nil, nil
@@ -47,7 +53,7 @@ func ReadServer(protocol string, get Lookup, users Users) (*Server, error) {
 		errs = append(errs, s.readTLS(get, hasSASL))
 	}
 	if hasSASL {
-		errs = append(errs, s.readMechanisms(get, users))
+		errs = append(errs, s.readMechanisms(get, users, isPlaceholder))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -117,7 +123,7 @@ func clientAuth(get Lookup) (tls.ClientAuthType, error) {
 	}
 }
 
-func (s *Server) readMechanisms(get Lookup, users Users) error {
+func (s *Server) readMechanisms(get Lookup, users Users, isPlaceholder IsPlaceholder) error {
 	list, where := defaultMechanism(enabledKey, get)
 	s.users = users
 	s.lifetimes = map[string]time.Duration{}
@@ -138,7 +144,7 @@ func (s *Server) readMechanisms(get Lookup, users Users) error {
 			continue
 		}
 		s.mechanisms = append(s.mechanisms, name)
-		errs = append(errs, s.readMechanism(name, get))
+		errs = append(errs, s.readMechanism(name, get, isPlaceholder))
 	}
 	if needed || s.mechanisms == nil {
 		errs = append(unsupported, errs...)
@@ -159,10 +165,11 @@ func lacksModule(get Lookup, mechanism string) bool {
 }
 
 // readMechanism reads the settings of a mechanism. As in Kafka, each needs a LoginModule, though SCRAM's is empty.
-func (s *Server) readMechanism(name string, get Lookup) error {
-	modules, _, err := newJAASLine(enabledKey, name).read(get)
+func (s *Server) readMechanism(name string, get Lookup, isPlaceholder IsPlaceholder) error {
+	modules, where, err := newJAASLine(enabledKey, name).read(get)
 	if name == "PLAIN" {
 		s.passwords = readPasswords(modules)
+		err = errors.Join(err, isPlaceholder.refuse(modules, where, get))
 	}
 	lifetimeKey := "connections.max.reauth.ms"
 	if own := strings.ToLower(name) + "." + lifetimeKey; isSet(get, own) {

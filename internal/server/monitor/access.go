@@ -45,7 +45,7 @@ var accessKeys = []string{
 
 // ParseAccess reads the text of a properties file in UTF-8, for a server that listens on an address. Errors are
 // *problem.Problem, joined if there are several.
-func ParseAccess(file, text string, address net.Addr) (*Access, error) {
+func ParseAccess(file, text string, address net.Addr, isPlaceholder security.IsPlaceholder) (*Access, error) {
 	lines, err := javaprops.ParseText(text)
 	if err != nil {
 		return nil, &problem.Problem{What: "not a properties file", Where: file + " " + err.Error(), Err: err}
@@ -83,7 +83,7 @@ func ParseAccess(file, text string, address net.Addr) (*Access, error) {
 		}
 		return value, where, ok
 	}, nil)
-	errs = append(errs, err, a.readCredentials(get))
+	errs = append(errs, err, a.readCredentials(get, isPlaceholder))
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
@@ -140,7 +140,7 @@ func unknownKey(file string, line javaprops.Property) error {
 	}
 }
 
-func (a *Access) readCredentials(get security.Lookup) error {
+func (a *Access) readCredentials(get security.Lookup, isPlaceholder security.IsPlaceholder) error {
 	name, nameAt, named := get("username")
 	password, passwordAt, ok := get("password")
 	switch {
@@ -152,6 +152,14 @@ func (a *Access) readCredentials(get security.Lookup) error {
 		return &problem.Problem{What: "username has a colon, which HTTP does not allow", Where: nameAt}
 	case password == "":
 		return &problem.Problem{What: "password is missing or empty", Where: passwordAt}
+	case isPlaceholder(password):
+		return &problem.Problem{
+			What: fmt.Sprintf(
+				"a reference was not replaced in the password of user %q, so the metrics port would accept its text", name),
+			Where: "password (" + passwordAt + ")",
+			Fix: "write the password itself, because config providers do not apply to this file\n" +
+				"if that text is meant as the password, choose another password",
+		}
 	}
 	a.credentials = new(sha256.Sum256([]byte(name + ":" + password)))
 	return nil

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
 )
 
 const (
@@ -41,7 +42,7 @@ func parse(t *testing.T, text string, address net.Addr) (*Access, error) {
 	server := write("server.pem", append(readFile(t, pemFiles+"server-key.pem"), readFile(t, pemFiles+"server.pem")...))
 	ca := write("ca.pem", readFile(t, pemFiles+"ca.pem"))
 	text = strings.NewReplacer("server.pem", server, "ca.pem", ca).Replace(text)
-	return ParseAccess("metrics.properties", text, address)
+	return ParseAccess("metrics.properties", text, address, new(config.Config).IsPlaceholder)
 }
 
 func readFile(t *testing.T, file string) []byte {

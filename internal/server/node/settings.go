@@ -236,7 +236,7 @@ func (r *settingsReader) port(key string, l config.Listener) uint16 {
 func (r *settingsReader) listeners(users security.Users) []listen {
 	var out []listen
 	for _, l := range r.Listeners {
-		protection, err := security.ReadServer(r.Protocols[l.Name], r.Security(l.Name), users)
+		protection, err := security.ReadNodeServer(r.Protocols[l.Name], r.Security(l.Name), users, r.IsPlaceholder)
 		r.errs = errors.Join(r.errs, err)
 		isController := slices.Contains(r.ControllerListenerNames, l.Name)
 		out = append(out, listen{l.Name, l.Host, r.port("listeners", l), isController, protection})

@@ -1,0 +1,37 @@
+package config
+
+import (
+	"regexp"
+	"slices"
+)
+
+// As in Kafka, a reference stays in its value if no provider has a value for it. This file recognizes such a text where
+// it would do harm: as a password, and as the name of a new directory.
+
+var (
+	// referenceStart captures the name of the provider. It does not need the closing brace, which a typo may have lost.
+	referenceStart = regexp.MustCompile(`\$\{([^:{}]+):`)
+	// onlyReferences matches any sequence of ${…}, which may have another as its default, and of Kubernetes' $(NAME).
+	onlyReferences = regexp.MustCompile(`^(\$\{([^{}]|\$\{[^{}]*\})*\}|\$\([\w.-]+\))+$`)
+)
+
+// RefersToProvider reports whether a text has a reference to one of the file's config providers. Any other ${…} may be
+// meant as it is written.
+func (c *Config) RefersToProvider(text string) bool {
+	namesProvider := func(parts []string) bool { return c.declaresProvider(parts[1]) }
+	return slices.ContainsFunc(referenceStart.FindAllStringSubmatch(text, -1), namesProvider)
+}
+
+// declaresProvider reports whether the file lists a config provider, or gives it a class. A provider works only with
+// both, but either shows that the operator expects its references to be replaced.
+func (c *Config) declaresProvider(name string) bool {
+	list, _, _ := c.Plugin("config.providers")
+	return slices.Contains(splitList(list), name) || c.Has("config.providers."+name+".class")
+}
+
+// IsPlaceholder reports whether a password is the text of a reference that was not replaced: it refers to one of the
+// file's config providers, or it has nothing but references. Beside other text, another ${…} may be a part of a random
+// password. A nil Config has no providers.
+func (c *Config) IsPlaceholder(password string) bool {
+	return onlyReferences.MatchString(password) || (c != nil && c.RefersToProvider(password))
+}
