@@ -76,6 +76,15 @@ func (c *Config) NodeIDSource() string {
 	return "node.id (" + c.Source("node.id") + ")"
 }
 
+// DirectorySource names the key that sets a log directory or the metadata directory, and its Source.
+func (c *Config) DirectorySource(dir string) string {
+	key := "metadata.log.dir"
+	if slices.Contains(c.LogDirs, dir) {
+		key = c.dirsKey()
+	}
+	return key + " (" + c.Source(key) + ")"
+}
+
 // place names a line of the file, or only the file if line is 0.
 func (c *Config) place(line int) string {
 	if line == 0 {

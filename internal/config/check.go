@@ -80,8 +80,8 @@ func (l *loader) checkCordoned(dirsKey string) {
 }
 
 // dirsKey returns the setting that names the log directories.
-func (l *loader) dirsKey() string {
-	if l.Has("log.dirs") {
+func (c *Config) dirsKey() string {
+	if c.Has("log.dirs") {
 		return "log.dirs"
 	}
 	return "log.dir"

@@ -22,6 +22,9 @@ func PlanStandalone(conf *config.Config, o format.Options, root fs.FS) (*format.
 	if len(dirs.In(metaprops.Empty)) == 0 {
 		return nil, nil
 	}
+	if err := refuseUnreplaced(conf, dirs); err != nil {
+		return nil, err
+	}
 	if p := storedlog.ReadMigration(disk.OS, dirs.Ensemble).Refusal(); p != nil {
 		return nil, p
 	}
