@@ -39,7 +39,7 @@ func (c *Cluster) outageIn(ctx context.Context, v *health.View) *election.Outage
 		}
 	}
 	if len(outage.Partitions) > 0 {
-		c.addUnclean(ctx, v, outage)
+		c.addTopicSettings(ctx, v, outage)
 	}
 	return outage
 }

@@ -1,12 +1,9 @@
 package client
 
 import (
-	"context"
-	"maps"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/evidence"
@@ -15,31 +12,25 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/election"
 	"kstorage/internal/tools/health"
-	"kstorage/internal/tools/remote"
 )
 
 // This file finds out which topics allow unclean elections. The active controller decides that, by the first of these
 // that is set: the topic's value, the controller's dynamic one, the dynamic default, and the controller's file.
 
-// addUnclean reads the setting of each topic in which an unclean election could choose a log that lacks records.
-func (c *Cluster) addUnclean(ctx context.Context, v *health.View, outage *election.Outage) {
-	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
-	defer cancel()
-	outage.Admin = c.options.kafkaToolTarget()
-	outage.Unclean = map[string]election.Unclean{}
+// contestedTopics returns the topics in which an unclean election could choose a log that lacks records.
+func contestedTopics(v *health.View) map[string]bool {
+	topics := map[string]bool{}
 	partitions, _ := v.Partitions.Get()
 	for p := range partitions {
 		if p.Replicas.Len() > 1 && (p.Leader == metadata.NoLeader || p.ISR.Len() < p.Replicas.Len()) {
-			outage.Unclean[p.Topic] = election.Unclean{}
+			topics[p.Topic] = true
 		}
 	}
-	for topics := range slices.Chunk(slices.Sorted(maps.Keys(outage.Unclean)), topicsPerRequest) {
-		if err := c.askUnclean(ctx, topics, outage.Unclean); err != nil {
-			for _, topic := range topics {
-				outage.Unclean[topic] = election.Unclean{Allowed: evidence.Unknown("%s", reasons(err))}
-			}
-		}
-	}
+	return topics
+}
+
+// mergeUnclean makes the offline partitions and Outage.Unclean agree. Either may have the only value that is known.
+func mergeUnclean(outage *election.Outage) {
 	for i, p := range outage.Partitions {
 		setting, matters := outage.Unclean[p.Topic]
 		switch {
@@ -52,39 +43,15 @@ func (c *Cluster) addUnclean(ctx context.Context, v *health.View, outage *electi
 	}
 }
 
-// askUnclean adds the settings of some topics to found.
-func (c *Cluster) askUnclean(ctx context.Context, topics []string, found map[string]election.Unclean) error {
-	n, err := c.discovery.responsible(ctx)
-	if err != nil {
-		return err
-	}
-	response, err := ask[*kmsg.DescribeConfigsResponse](ctx, c, n, topicSettings(topics, election.UncleanKey))
-	if err != nil {
-		return err
-	}
-	for _, r := range response.Resources {
-		found[r.ResourceName] = uncleanOf(r, c.options.Controllers)
-	}
-	return nil
-}
-
 // uncleanOf reads a node's description of a topic. A node fills in its own defaults, which count only on the active
 // controller.
-func uncleanOf(r kmsg.DescribeConfigsResponseResource, isActiveController bool) election.Unclean {
-	at := slices.IndexFunc(r.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
-		return c.Name == election.UncleanKey && c.Value != nil
-	})
-	switch {
-	case r.ErrorCode == kerr.TopicAuthorizationFailed.Code:
-		return election.Unclean{Allowed: evidence.Unknown("the user needs DESCRIBE_CONFIGS on the topics")}
-	case r.ErrorCode != 0:
-		refusal := remote.Refuse(kmsg.DescribeConfigs, r.ErrorCode, r.ErrorMessage)
-		return election.Unclean{Allowed: evidence.Unknown("%v", refusal)}
-	case at < 0:
-		return election.Unclean{Allowed: evidence.Unknown("the node does not describe that setting")}
+func uncleanOf(described topicDescription, isActiveController bool) election.Unclean {
+	setting, err := settingOf(described, election.UncleanKey)
+	if err != nil {
+		return election.Unclean{Allowed: evidence.Unknown("%v", err)}
 	}
-	allowed := parseUnclean(*r.Configs[at].Value)
-	switch source := r.Configs[at].Source; {
+	allowed := parseSwitch(*setting.Value)
+	switch source := setting.Source; {
 	case source == kmsg.ConfigSourceDynamicTopicConfig:
 		return election.Unclean{Allowed: allowed}
 	case source == kmsg.ConfigSourceDynamicDefaultBrokerConfig:
@@ -99,13 +66,9 @@ func uncleanOf(r kmsg.DescribeConfigsResponseResource, isActiveController bool) 
 // uncleanIn returns the setting if the topic has its own. Reading the metadata log needs no DESCRIBE_CONFIGS.
 func uncleanIn(image *metadata.Image, topic string) (allowed evidence.Fact) {
 	if value, isSet := image.Config(config.OfTopic, topic, election.UncleanKey); isSet {
-		return parseUnclean(value)
+		return parseSwitch(value)
 	}
 	return allowed
-}
-
-func parseUnclean(value string) evidence.Fact {
-	return evidence.Is(strings.EqualFold(strings.TrimSpace(value), "true"))
 }
 
 // kafkaToolTarget returns the options with which Kafka's tools reach the nodes that this client asks. Those tools

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/tools/election"
 )
@@ -24,7 +25,7 @@ func TestSourcesOfUncleanSetting(t *testing.T) {
 		for i, isController := range []bool{false, true} {
 			for _, value := range []bool{false, true} {
 				described := configs{{Name: election.UncleanKey, Value: new(fmt.Sprint(value)), Source: source}}
-				got := uncleanOf(kmsg.DescribeConfigsResponseResource{Configs: described}, isController)
+				got := uncleanOf(evidence.Of(kmsg.DescribeConfigsResponseResource{Configs: described}), isController)
 				isRight := got.Allowed.IsUnknown() == (want[i] == unknown) && got.Inherited == (want[i] == inherited)
 				if !isRight || got.Allowed.IsYes() != (value && want[i] != unknown) {
 					t.Errorf("%v=%t, controller %t: %+v", source, value, isController, got)
@@ -33,7 +34,8 @@ func TestSourcesOfUncleanSetting(t *testing.T) {
 		}
 	}
 	for _, code := range []int16{0, kerr.TopicAuthorizationFailed.Code, kerr.UnknownServerError.Code} {
-		if got := uncleanOf(kmsg.DescribeConfigsResponseResource{ErrorCode: code}, true); !got.Allowed.IsUnknown() {
+		described := evidence.Of(kmsg.DescribeConfigsResponseResource{ErrorCode: code})
+		if got := uncleanOf(described, true); !got.Allowed.IsUnknown() {
 			t.Errorf("error %d without a value: %+v", code, got)
 		}
 	}

@@ -39,7 +39,7 @@ func partitionOfImage(image *metadata.Image, topic metadata.Topic, p *metadata.P
 	return election.Partition{
 		Topic: topic.Name, TopicID: topic.ID, ID: p.ID, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: replicas,
 		ISR: p.ISR, ELR: p.ELR, LastKnownELR: p.LastKnownELR, FixedOrder: p.Reassigning(),
-		AllowsUnclean: uncleanIn(image, topic.Name),
+		AllowsUnclean: uncleanIn(image, topic.Name), IsTiered: evidence.Is(image.IsTiered(topic.Name)),
 	}
 }
 

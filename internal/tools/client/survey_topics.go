@@ -125,12 +125,12 @@ func (s *surveyor) askTopicMinimums(ctx context.Context, broker Node, topics []t
 	return nil
 }
 
-// topicSettings returns the request for one setting of each topic.
-func topicSettings(topics []string, key string) *kmsg.DescribeConfigsRequest {
+// topicSettings returns the request for some settings of each topic.
+func topicSettings(topics []string, keys ...string) *kmsg.DescribeConfigsRequest {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	for _, name := range topics {
 		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{key}})
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: keys})
 	}
 	return request
 }

@@ -12,6 +12,7 @@
 //	another than the running member of the ISR or ELR    stops that member
 //	perhaps a broker that is down                        waits, unless the operator declares that replica Lost
 //	perhaps a broker that is starting                    waits, even if that replica is declared Lost
+//	an empty tiered replica, beside a lost one           elects none, because it would delete the remote segments
 //
 // The best log has the highest leader epoch, and is the longest of those. A longer log of an older epoch lacks newer
 // records that were acknowledged. Its own end was acknowledged only if an unclean election has passed over it.
@@ -97,6 +98,7 @@ type Partition struct {
 	// FixedOrder is set if a reassignment runs, which a reordering would replace, or if the controller refuses one.
 	FixedOrder    bool
 	AllowsUnclean evidence.Fact // its topic's UncleanKey, as the controller applies it
+	IsTiered      evidence.Fact // its topic's TieredKey
 	WantsEpochs   bool          // even the only log with records NeedsEpoch
 }
 

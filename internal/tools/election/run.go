@@ -67,7 +67,7 @@ type Result struct {
 	Risks     []string // Plan.Warnings of the last survey that has succeeded
 }
 
-// Done reports whether each partition with a surviving replica has a leader.
+// Done reports whether each partition with a surviving replica has a leader. See StartEmpty for the others.
 func (r Result) Done() bool {
 	return r.Outage != nil && len(r.Outage.FailedLeaders) == 0 && len(r.Plan.With(StartEmpty)) == len(r.Plan)
 }

@@ -72,7 +72,7 @@ func (p Plan) electionSteps(in Invocation) []Step {
 		text += onlyThisOutage
 	}
 	return []Step{{
-		Text:    text + p.controllerWarning() + ready.divergenceWarning(),
+		Text:    text + p.controllerWarning() + ready.divergenceWarning() + ready.emptyLeaderWarning(),
 		Command: Command(in.Connection, in.Lost).With("--confirm", p.Code(in.Outage.ClusterID)).String(),
 	}}
 }
@@ -111,11 +111,14 @@ func (p Plan) emptySteps() []Step {
 	if len(p) == 0 {
 		return nil
 	}
-	return []Step{{Text: fmt.Sprintf("No replica of %s is left. If a partition has tiered storage, "+
-		"rebuild it as in docs/replace-a-disk.md, or Kafka deletes its remote segments. "+
-		"After the elections, start %s on new disks. "+
+	text := fmt.Sprintf("No replica of %s is left", p.counted())
+	if empty := p.brokersWhere(func(r Replica) bool { return r.Running }); len(empty) > 0 {
+		text += ", apart from empty logs on " + problem.Named("broker", empty)
+	}
+	start := fmt.Sprintf(" After the elections, start %s on new disks. "+
 		"If format --auto then holds a broker, accept the loss with the command that it prints.",
-		p.counted(), problem.Named("broker", p.lostBrokers()))}}
+		problem.Named("broker", p.lostBrokers()))
+	return []Step{{Text: text + "." + p.rebuildAdvice() + start}}
 }
 
 func (p Plan) counted() string { return problem.Counted(len(p), "partition") }

@@ -44,7 +44,7 @@ func (p Plan) withStartSteps(in Invocation, earlier []Step, started, delayed []i
 	if len(started) == 0 && len(delayed) > 0 {
 		earlier[0].Text += warning
 	}
-	warning += p.lastLeaderWarning(started) + p.lostWinnerWarning(started)
+	warning += p.lastLeaderWarning(started) + p.lostWinnerWarning(started) + p.rebuildFirstWarning(started)
 	return slices.Concat(
 		earlier,
 		p.With(StartBroker).limitedTo(started).startSteps(in, warning),

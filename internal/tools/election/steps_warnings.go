@@ -11,12 +11,13 @@ import (
 // shownNames is how many partitions or topics a sentence names.
 const shownNames = 10
 
-func abbreviate(keys []Key) string {
-	var names []string
+func abbreviate(keys []Key) string { return problem.Abbreviate(namesOf(keys), shownNames) }
+
+func namesOf(keys []Key) (names []string) {
 	for _, key := range keys {
 		names = append(names, key.String())
 	}
-	return problem.Abbreviate(names, shownNames)
+	return names
 }
 
 // divergenceWarning is for a step that leads to the election of the best logs.
