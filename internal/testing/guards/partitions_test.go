@@ -240,6 +240,7 @@ func (w *world) runPartition(l *leadership, image *metadata.Image, p partition, 
 	if own.ledEpoch != p.LeaderEpoch {
 		w.logf("%v leads %s with %d records, ISR %v, ELR %v", leader, p.name, own.last.end(), p.ISR.IDs(), p.ELR.IDs())
 		w.checkPartitionLeader(p, own)
+		w.checkEmptyLeader(p, own)
 		own.ledEpoch = p.LeaderEpoch
 	}
 	if w.followersLag {

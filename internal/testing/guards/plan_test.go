@@ -143,6 +143,7 @@ func (r *planRun) take(step election.Step) {
 	case begins("Wait until"):
 		r.wait(r.brokersIn(step.Text))
 	case begins("Elect broker"):
+		r.giveUpUnreadTiered(step.Text)
 		r.elect(step.Command)
 	case begins("Start broker"):
 		r.start(r.brokersIn(step.Text))
@@ -153,6 +154,7 @@ func (r *planRun) take(step election.Step) {
 	case begins("Do not elect"):
 		r.readAgain()
 	case begins("No replica of"): // the operator boots all nodes in the end
+		r.rebuildLost(step.Text)
 	default:
 		r.fail("the operator does not understand the step %q", step.Text)
 	}

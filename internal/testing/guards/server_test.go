@@ -304,6 +304,7 @@ func (s server) describeConfigs(q *kmsg.DescribeConfigsRequest, refuses bool) km
 			resource.Configs = append(resource.Configs, kmsg.DescribeConfigsResponseResourceConfig{
 				Name: election.UncleanKey, Value: new("false"), Source: kmsg.ConfigSourceDefaultConfig,
 			})
+			resource.Configs = append(resource.Configs, s.describeTiered(asked)...)
 		case isTopic:
 			resource.Configs = append(resource.Configs, s.describeMinISR(asked.ResourceName))
 		default:
