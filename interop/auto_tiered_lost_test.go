@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -63,14 +64,7 @@ func TestAutoTieredOnlyReplica(t *testing.T) {
 	n.electPreferred()
 
 	// What Kafka does to the partition that was given up, it has by then had the time to do to the others.
-	eventually(t, "the deletion of the remote segments that were given up", func() error {
-		if left := p.remote.files("given-up", segmentSuffix); len(left) > 0 {
-			return fmt.Errorf("%q exist", left)
-		}
-		return nil
-	})
-	n.fill("given-up", 0, 10)
-	n.requireOffsets("given-up", 0, 10)
+	n.requireGivenUp("given-up", p.remote)
 	n.requireRebuilt("orders")
 
 	n.requireOffsets("payments", 0, 50)
@@ -170,6 +164,19 @@ func (n *relaidNode) requireRebuilt(topic string) {
 	n.requireRemoteRecords(topic, 0, 60)
 }
 
+// requireGivenUp checks that such a topic has lost its remote segments, and takes new records from offset 0.
+func (n *relaidNode) requireGivenUp(topic string, remote remoteStorage) {
+	n.t.Helper()
+	eventually(n.t, "the deletion of the remote segments of "+topic, func() error {
+		if left := remote.files(topic, segmentSuffix); len(left) > 0 {
+			return fmt.Errorf("%q exist", left)
+		}
+		return nil
+	})
+	n.fill(topic, 0, 10)
+	n.requireOffsets(topic, 0, 10)
+}
+
 // fillInTransaction is fill for a producer that commits the records.
 func (n *relaidNode) fillInTransaction(topic string, begin, end int) {
 	n.t.Helper()
@@ -199,15 +206,21 @@ func (n *relaidNode) rebuild(topic string, remote remoteStorage, intact *relaidN
 	t := n.t
 	t.Helper()
 	steps := numberedSteps(t, "replace-a-disk.md", rebuildHeading)
-	printed := intact.script(intact.localize(steps[2][0], topic, "/var/lib/kafka", "m"))
-	id := regexp.MustCompile(`\Atopic name=` + topic + ` id=(\S+) partitions=1\n\z`).FindStringSubmatch(printed.stdout)
-	if id == nil {
-		t.Fatal(printed)
-	}
+	intact.shell(intact.localize(steps[2][0], topic, "/var/lib/kafka", "m"))
+	saved := readFile(t, filepath.Join(intact.dir(), "topics.txt"))
 	dir := glob(t, n.dir(), "d?")[0]
-	build := n.localize(steps[4][0], topic, "/var/lib/kafka", "'"+dir+"'", "TOPIC_ID", id[1],
-		"SEGMENT", remote.await(topic, 5, segmentSuffix), "EPOCHS", remote.await(topic, 5, epochsSuffix))
-	if r := n.script(n.localize(steps[4][0], topic, "/var/lib/kafka", "'"+dir+"'")); r.exit == 0 {
+	withPlaceholders := n.localize(steps[4][0], topic, "/var/lib/kafka", "'"+dir+"'")
+	build := strings.NewReplacer("SEGMENT", remote.await(topic, 5, segmentSuffix),
+		"EPOCHS", remote.await(topic, 5, epochsSuffix)).Replace(withPlaceholders)
+
+	// Other topics have names that begin or end with this one.
+	others := fmt.Sprintf("topic name=%s-old id=x partitions=1\ntopic name=old-%[1]s id=y partitions=1\n", topic)
+	writeFile(t, filepath.Join(n.dir(), "topics.txt"), others)
+	if r := n.script(build); r.exit == 0 || !strings.Contains(r.stderr, "topics.txt does not have this topic") {
+		t.Fatalf("the command runs without the topic's id: %v", r)
+	}
+	writeFile(t, filepath.Join(n.dir(), "topics.txt"), others+saved)
+	if r := n.script(withPlaceholders); r.exit == 0 {
 		t.Fatalf("the command runs with its placeholders: %v", r)
 	}
 	if r := n.script(build); r.exit != 0 || r.stdout+r.stderr != "" {

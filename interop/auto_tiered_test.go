@@ -12,6 +12,7 @@ import (
 
 	"kstorage/internal/base/shell"
 	"kstorage/interop/kafkajars"
+	"kstorage/interop/sweep"
 )
 
 // TestAutoTieredPartitionWithoutEpochs deletes partition.metadata and the leader epochs of tiered partitions, and takes
@@ -111,6 +112,29 @@ func TestAutoTieredPartitionWithOnlyItsID(t *testing.T) {
 	}
 }
 
+// TestAutoTieredCorruptEpochs follows the row of docs/troubleshooting.md for a malformed leader-epoch-checkpoint.
+func TestAutoTieredCorruptEpochs(t *testing.T) {
+	t.Parallel()
+	sweep.Only(t)
+	p := startTieredPair(t)
+	n := p.first
+	n.createOffloaded("orders", "2")
+	n.stop()
+	n.shell(`printf '0\n1\ncorrupt\n' > d1/orders-0/` + epochsFile)
+
+	page := readFile(t, "../docs/troubleshooting.md")
+	shown := regexp.MustCompile("`(Malformed line .*?)…(.*?)`").FindStringSubmatch(page)
+	symptom := regexp.MustCompile(regexp.QuoteMeta(shown[1]) + ".*" + regexp.QuoteMeta(shown[2]))
+	if log := n.release.start(t, n.node).endsByItself(t); !symptom.MatchString(log) {
+		t.Fatal(log)
+	}
+	n.shell("mv d1/orders-0/" + epochsFile + " .")
+	n.auto(1, "If a tiered partition has lost its leader epochs")
+	p.downloadEpochs("orders", 5)
+	n.start()
+	n.requireRemoteRecords("orders", 0, 60)
+}
+
 // stepsForLostEpochs returns the commands of "If a tiered partition has lost its leader epochs", by step.
 func stepsForLostEpochs(t *testing.T) [][]string {
 	const last = 4
@@ -204,5 +228,6 @@ func (r remoteStorage) settings(brokers int) []string {
 		"rlmm.config.remote.log.metadata.topic.min.isr=1",
 		fmt.Sprint("transaction.state.log.replication.factor=", brokers),
 		"transaction.state.log.min.isr=1",
+		fmt.Sprint("offsets.topic.replication.factor=", brokers),
 	}
 }
