@@ -9,6 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
 	"kstorage/internal/tools/election"
 	"kstorage/internal/tools/health"
 )
@@ -55,4 +58,24 @@ func TestOneRequestReadsTopicSettings(t *testing.T) {
 			t.Errorf("the request asks for %q", keys)
 		}
 	})
+}
+
+// Through a controller, the user needs no DESCRIBE_CONFIGS for that setting.
+func TestMetadataLogShowsTieredTopics(t *testing.T) {
+	for _, isTiered := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := withOrders(t, metadata.NoLeader)
+			log := s.log()
+			if isTiered {
+				log = append(log, &record.Config{
+					ResourceType: config.OfTopic, ResourceName: "orders", Name: election.TieredKey, Value: new("true"),
+				})
+			}
+			s.log = func() []record.Record { return log }
+			view := s.run(Survey{Partitions: true, Logs: true}, network{"c1:1": s.controller()}, "c1:1")
+			if got := view.Offline[0].IsTiered; got != evidence.Is(isTiered) {
+				t.Errorf("got %+v, want %t", got, isTiered)
+			}
+		})
+	}
 }
