@@ -99,6 +99,8 @@ func TestAutoTieredPartitionWithOnlyItsID(t *testing.T) {
 
 	n.auto(1, refusal+`orders-0, shared-0(?s:.*)move it out of all log directories`)
 	p.second.cluster().shows(t, "Leader: 3", true, topicTool, "--describe --topic shared")
+	n.shell("rm d1/replication-offset-checkpoint") // as runbooks for a corrupt checkpoint say
+	n.auto(1, refusal+`orders-0, shared-0`)
 	n.shell("mv d1/shared-0 .")
 	n.auto(1, refusal+`orders-0\n(?s:.*)If a tiered partition has lost its leader epochs`)
 	p.downloadEpochs("orders", 5)
