@@ -56,7 +56,7 @@ func (p Plan) Steps(in Invocation) []Step {
 	started, delayed := p.orderStarts(len(steps) > 0)
 	steps = p.withStartSteps(in, steps, started, delayed)
 	steps = slices.Insert(steps, len(checks), p.turnOffSteps(in.Outage, started)...)
-	return append(steps, p.With(StartEmpty).emptySteps()...)
+	return append(steps, p.With(StartEmpty).emptySteps(in.Lost)...)
 }
 
 // electionSteps asks to stop brokers only when no election is left, because an election may need them.
@@ -107,7 +107,7 @@ func (p Plan) waitSteps(in Invocation) []Step {
 	return []Step{{Text: text, Command: in.command(in.Lost)}}
 }
 
-func (p Plan) emptySteps() []Step {
+func (p Plan) emptySteps(lost Lost) []Step {
 	if len(p) == 0 {
 		return nil
 	}
@@ -115,9 +115,11 @@ func (p Plan) emptySteps() []Step {
 	if empty := p.brokersWhere(func(r Replica) bool { return r.Running }); len(empty) > 0 {
 		text += ", apart from empty logs on " + problem.Named("broker", empty)
 	}
-	start := fmt.Sprintf(" After the elections, start %s on new disks. "+
-		"If format --auto then holds a broker, accept the loss with the command that it prints.",
-		problem.Named("broker", p.lostBrokers()))
+	start := " After the elections, start " + problem.Named("broker", p.lostBrokers())
+	if !slices.ContainsFunc(p.lostBrokers(), lost.namesPartitionsOf) { // otherwise the old disks have other replicas
+		start += " on new disks"
+	}
+	start += ". If format --auto then holds a broker, accept the loss with the command that it prints."
 	return []Step{{Text: text + "." + p.rebuildAdvice() + start}}
 }
 

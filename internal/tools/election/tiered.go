@@ -27,6 +27,16 @@ func (d Decision) hasOnlyEmptyLogs() bool {
 	return isRead && log.EndOffset == 0 && len(d.BrokersIn(DeclaredLost)) > 0
 }
 
+// lostTieredWinners returns the brokers that are starting, and that the controller may elect although their tiered
+// replica is declared lost. That costs the remote segments, even if no other replica has a record to lose.
+func (d Decision) lostTieredWinners() []int32 {
+	if !d.seen.IsTiered.IsYes() {
+		return nil
+	}
+	lostStarts := common(d.BrokersIn(Starting), d.declared)
+	return common(brokersOf(d.selfElected(nil)), lostStarts)
+}
+
 func (p Plan) whereTiered(holds func(evidence.Fact) bool) Plan {
 	return p.where(func(d Decision) bool { return holds(d.seen.IsTiered) })
 }

@@ -14,6 +14,7 @@ func tiered(isTiered evidence.Fact, p Partition) Partition {
 
 func TestEmptyReplicaOfTieredPartition(t *testing.T) {
 	yes, no, denied := evidence.Yes(), evidence.No(), evidence.Unknown("denied")
+	starting := Replica{Broker: 2, Fetches: true}
 	const elects = `^Elect broker \d for 1 partition\.[^\n]* it can give up the best log\.`
 	const rebuilds = ` An empty leader would delete all remote segments of orders-0\. .*"If a tiered partition has lost`
 	for _, c := range []struct {
@@ -26,7 +27,7 @@ func TestEmptyReplicaOfTieredPartition(t *testing.T) {
 		{"the other replica is lost", tiered(yes, offline(empty(1), down(2))), "2", StartEmpty,
 			`^No replica of 1 partition is left, apart from empty logs on broker 1\.` + rebuilds + `.* start broker 2 on new`},
 		{"it is lost with a failed disk", tiered(yes, offline(empty(1), Replica{Broker: 2, Failed: true})), "2:orders:0",
-			StartEmpty, rebuilds},
+			StartEmpty, rebuilds + `.* start broker 2\. If format`},
 		{"two replicas are empty", tiered(yes, offline(down(2), empty(1), empty(3))), "2", StartEmpty, `on brokers 1,3\.`},
 		{"no replica runs", tiered(yes, offline(down(1), down(2))), "1,2", StartEmpty, ` is left\.` + rebuilds},
 		{"nor is it tiered", tiered(no, offline(down(1), down(2))), "1,2", StartEmpty, ` is left\. After the elections`},
@@ -35,6 +36,10 @@ func TestEmptyReplicaOfTieredPartition(t *testing.T) {
 			`^Start broker 3 `},
 		{"a third one has records", tiered(yes, offline(empty(1), down(2), running(3, 9, 0))), "2", Reorder, elects + `$`},
 		{"no replica is lost", tiered(yes, offline(empty(1), empty(2))), "", Elect, `^Elect broker 1 for 1 partition\.$`},
+		{"the lost broker is starting, and led last", tiered(yes, lastLedBy(2, empty(1), starting)), "2", CheckDisks,
+			`^Stop broker 2 now, and check its disks`},
+		{"it is not declared lost", tiered(yes, lastLedBy(2, empty(1), starting)), "", Wait, `^Wait until broker 2`},
+		{"its topic is not tiered", tiered(no, lastLedBy(2, empty(1), starting)), "2", Wait, `^Wait until broker 2`},
 		{"the topic is not tiered", tiered(no, offline(empty(1), down(2))), "2", Elect, elects + `$`},
 		{"only the local records have expired", tiered(yes, offline(expired, down(1))), "1", Elect, elects + `$`},
 		{"the setting is unknown", tiered(denied, offline(empty(1), down(2))), "2", Elect, elects +
