@@ -30,7 +30,8 @@ func locateSecurityFile(value string) (path string, err error) {
 	return "", nil
 }
 
-// pathOfFileURL returns "" for a file on another host, which Java ignores.
+// pathOfFileURL returns "" for a file on another host. Java 25 ignores it, and older releases only try FTP. It is
+// usually a slip such as file://conf/java.security, which restricts nothing under Java either.
 func pathOfFileURL(text string) (path string, err error) {
 	location, err := url.Parse(text)
 	if err != nil {
