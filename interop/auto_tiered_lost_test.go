@@ -223,6 +223,12 @@ func (n *relaidNode) rebuild(topic string, remote remoteStorage, intact *relaidN
 	if r := n.script(withPlaceholders); r.exit == 0 {
 		t.Fatalf("the command runs with its placeholders: %v", r)
 	}
+	for _, suffix := range []string{segmentSuffix, epochsSuffix} {
+		failedDownload := strings.ReplaceAll(build, remote.await(topic, 5, suffix), os.DevNull)
+		if r := n.script(failedDownload); r.exit == 0 {
+			t.Fatalf("the command runs with an empty download: %v", r)
+		}
+	}
 	if r := n.script(build); r.exit != 0 || r.stdout+r.stderr != "" {
 		t.Fatal(r)
 	}

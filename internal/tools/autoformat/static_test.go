@@ -91,7 +91,7 @@ func TestVoterNamesItsReplicasBeforeTheVoters(t *testing.T) {
 		b.remove(idFileOfB)
 		b.formatMetadataAgain()
 		b.expectIDs(b.online(), waits+", and for "+o.what+`: [^\n]* lack partition.metadata: b-0; [^\n]*\n`+
-			`if an interrupted copy [^\n]*\n[^\n]*--write-topic-ids\n[^\n]*\n`+fmt.Sprintf(o.fix, segmentsOfB)+timedOut, nil)
+			`if an interrupted copy [^\n]*\n[^\n]*--write-topic-ids\n[^\n]*\n`+fmt.Sprintf(o.fix, "")+timedOut, nil)
 		b.expectIDs(writing(b.online()), "error.*it waits for "+o.what, withIDOfB)
 	})
 	eachObstacleOfVoters(t, "it has all its replicas", func(b *usedBroker, o obstacleOfVoters) {
