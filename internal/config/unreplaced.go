@@ -11,8 +11,8 @@ import (
 var (
 	// referenceStart captures the name of the provider. It does not need the closing brace, which a typo may have lost.
 	referenceStart = regexp.MustCompile(`\$\{([^:{}]+):`)
-	// onlyReferences matches any sequence of ${…}, which may have another as its default, and of Kubernetes' $(NAME).
-	onlyReferences = regexp.MustCompile(`^(\$\{([^{}]|\$\{[^{}]*\})*\}|\$\([\w.-]+\))+$`)
+	// onlyReferences matches any sequence of ${…}, which may have another as its default, and of $(…), as in Kubernetes.
+	onlyReferences = regexp.MustCompile(`^(\$\{([^{}]|\$\{[^{}]*\})*\}|\$\([^()]+\))+$`)
 )
 
 // RefersToProvider reports whether a text has a reference to one of the file's config providers. Any other ${…} may be

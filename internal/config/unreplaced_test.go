@@ -14,6 +14,8 @@ func TestIsPlaceholder(t *testing.T) {
 		{"a variable of a template", "${PW}", true, true},
 		{"the same with a default", "${PW:-${OTHER}}", true, true},
 		{"a variable of Kubernetes", "$(ADMIN_PW)", true, true},
+		{"a reference with the wrong brackets", "$(env:PW)", true, true},
+		{"a command that no shell has run", "$(cat /run/secrets/admin)", true, true},
 		{"several of them", "${A}$(admin.pw-2)", true, true},
 		{"a reference beside other text", "prod-${env:PW}", true, false},
 		{"a reference after a harmless one", "a${k:9}b${env:PW}", true, false},
@@ -23,6 +25,7 @@ func TestIsPlaceholder(t *testing.T) {
 		{"a random password", "x7${k:9}Qz", false, false},
 		{"the same between references", "${a}x7Qz${b}", false, false},
 		{"a provider's name without a key", "x7${env}Qz", false, false},
+		{"a random password with parentheses", "$(x7)Qz", false, false},
 		{"a dollar sign", "$ecret", false, false},
 		{"no password", "", false, false},
 	} {
