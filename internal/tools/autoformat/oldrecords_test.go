@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/storage/partitionlog"
 )
 
@@ -62,6 +63,11 @@ func TestTailsAreReadOnlyForAVerdictOrAText(t *testing.T) {
 
 		{"it writes the id of a follower", follow, true, "nothing$", 2},
 		{"it writes an id without a metadata log", withoutLog(1), true, "joined", 2},
+		{"it writes the id of a follower whose metadata log is gone", func(b *usedBroker) {
+			b.setStateOfB(metadata.Partition{Leader: 2, ISR: metadata.BrokersOf(1, 2)})
+			b.startOwnLeader()
+			b.remove(logName)
+		}, true, "nothing$", 2},
 		{"it cannot ask the leader", func(b *usedBroker) {
 			b.assign("b", b.ids[1], 1, 2)
 			b.set(withoutLogin)

@@ -38,6 +38,7 @@ func TestEmptyReplicaOfTieredPartition(t *testing.T) {
 		{"no replica is lost", tiered(yes, offline(empty(1), empty(2))), "", Elect, `^Elect broker 1 for 1 partition\.$`},
 		{"the lost broker is starting, and led last", tiered(yes, lastLedBy(2, empty(1), starting)), "2", CheckDisks,
 			`^Stop broker 2 now, and check its disks`},
+		{"it is starting, but is not eligible", tiered(yes, offline(empty(1), starting)), "2", Wait, `^Wait until broker 2`},
 		{"it is not declared lost", tiered(yes, lastLedBy(2, empty(1), starting)), "", Wait, `^Wait until broker 2`},
 		{"its topic is not tiered", tiered(no, lastLedBy(2, empty(1), starting)), "2", Wait, `^Wait until broker 2`},
 		{"the topic is not tiered", tiered(no, offline(empty(1), down(2))), "2", Elect, elects + `$`},
