@@ -67,15 +67,15 @@ func (s *session) previewFormat(
 ) (string, error) {
 	const newCluster = "The start would format the log directories as a new cluster.\n"
 	s.WarnAll(s.ignoredInputs(o, conf))
-	if !o.mayFormat() {
-		return "", node.CheckFirstStart(conf)
+	if err := node.CheckFirstStart(conf); err != nil || !o.mayFormat() {
+		return "", err
 	}
 	options, err := s.autoOptions(o, in, conf)
 	if err != nil {
 		return "", err
 	}
 	if o.standalone.On {
-		plan, err := autoformat.PlanStandalone(conf, options.Format, s.Root)
+		plan, err := autoformat.PlanStandalone(options)
 		if plan == nil {
 			return "", s.explain(err)
 		}

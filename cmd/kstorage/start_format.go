@@ -22,7 +22,9 @@ import (
 func (s *session) autoOptions(o *startOptions, in config.Input, conf *config.Config) (autoformat.Options, error) {
 	own := s.findKafka(installed.Beside, o.ConfigFile)
 	options, err := s.planOptions(in, &o.bootstrapOptions, own)
-	return autoformat.Options{Config: conf, Format: options, Kstorage: true, Installed: own, Root: s.Root}, err
+	return autoformat.Options{
+		Config: conf, Format: options, Scram: o.scram.Values, Kstorage: true, Installed: own, Root: s.Root,
+	}, err
 }
 
 // formatStandalone formats the node as a new cluster if its directories are empty.
@@ -31,7 +33,7 @@ func (s *session) formatStandalone(o *startOptions, in config.Input, conf *confi
 	if err != nil {
 		return err
 	}
-	plan, err := autoformat.PlanStandalone(conf, options.Format, s.Root)
+	plan, err := autoformat.PlanStandalone(options)
 	if plan == nil {
 		return s.explain(err)
 	}
@@ -89,7 +91,6 @@ func (s *session) startAuto(
 		defer serving.Wait()                      // only then is the address free
 		defer server.Close()
 	}
-	options.Scram = o.scram.Values
 	options.Log = log
 	options.Waits = func(p *problem.Problem) {
 		waits.Store(p.Error())

@@ -13,6 +13,8 @@ var (
 	referenceStart = regexp.MustCompile(`\$\{([^:{}]+):`)
 	// onlyReferences matches any sequence of ${…}, which may have another as its default, and of $(…), as in Kubernetes.
 	onlyReferences = regexp.MustCompile(`^(\$\{([^{}]|\$\{[^{}]*\})*\}|\$\([^()]+\))+$`)
+	// shellVariable matches what single quotes leave of $NAME. With lower case, a password such as $ecret would match.
+	shellVariable = regexp.MustCompile(`^\$[A-Z0-9_]+$`)
 )
 
 // RefersToProvider reports whether a text has a reference to one of the file's config providers. Any other ${…} may be
@@ -34,4 +36,10 @@ func (c *Config) declaresProvider(name string) bool {
 // password. A nil Config has no providers.
 func (c *Config) IsPlaceholder(password string) bool {
 	return onlyReferences.MatchString(password) || (c != nil && c.RefersToProvider(password))
+}
+
+// IsPlaceholderArgument is IsPlaceholder for a new password on the command line, where a shell may also have left a
+// $NAME. A password in a file may look like that by choice, and a guess must not stop a node that runs with it.
+func (c *Config) IsPlaceholderArgument(password string) bool {
+	return c.IsPlaceholder(password) || shellVariable.MatchString(password)
 }

@@ -55,6 +55,9 @@ const (
 	maxNameBytes = math.MaxInt16 // limit for strings in records
 )
 
+// ErrEmptyPassword is the error of Parse for password= without a value, as a shell leaves it for an unset variable.
+var ErrEmptyPassword = errors.New("the password is empty")
+
 // Argument is a parsed argument of --add-scram. It has the password, so it must not be printed.
 type Argument struct {
 	Mechanism  string // such as SCRAM-SHA-256
@@ -91,6 +94,12 @@ func Parse(arg string) (Argument, error) {
 	a := Argument{Mechanism: name, Iterations: MinIterations}
 	err = a.take(values)
 	return a, err
+}
+
+// HasPassword reports whether the argument has a password that matches. The password has no accessor, so that no caller
+// prints it by mistake.
+func (a Argument) HasPassword(matches func(password string) bool) bool {
+	return a.password != "" && matches(a.password)
 }
 
 // parseFields splits the list between the brackets.
@@ -139,7 +148,7 @@ func (a *Argument) take(values map[string]string) error {
 	}
 	if password, ok := values["password"]; ok {
 		if password == "" {
-			return errors.New("the password is empty")
+			return ErrEmptyPassword
 		}
 		a.password = password
 	} else if text, ok := values["saltedpassword"]; ok {

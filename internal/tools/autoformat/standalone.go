@@ -1,8 +1,8 @@
 package autoformat
 
 import (
+	"cmp"
 	"errors"
-	"io/fs"
 	"strings"
 
 	"kstorage/features"
@@ -15,15 +15,14 @@ import (
 	"kstorage/metaprops"
 )
 
-// PlanStandalone plans a new cluster for start --standalone. It returns nil if no directory is empty. root is the
-// machine's root directory, which has etc/fstab.
-func PlanStandalone(conf *config.Config, o format.Options, root fs.FS) (*format.Plan, error) {
+// PlanStandalone plans a new cluster for start --standalone. It returns nil if no directory is empty. It needs
+// Config, Format, Scram and Root.
+func PlanStandalone(options Options) (*format.Plan, error) {
+	conf := options.Config
+	o := options.Format
 	dirs := readDirectories(conf)
 	if len(dirs.In(metaprops.Empty)) == 0 {
 		return nil, nil
-	}
-	if err := refuseUnreplaced(conf, dirs); err != nil {
-		return nil, err
 	}
 	if p := storedlog.ReadMigration(disk.OS, dirs.Ensemble).Refusal(); p != nil {
 		return nil, p
@@ -37,10 +36,10 @@ func PlanStandalone(conf *config.Config, o format.Options, root fs.FS) (*format.
 	if p := conf.RefuseNewCluster(o.LocalHostName); p != nil {
 		return nil, p
 	}
-	if p := conf.CheckProtocolMap(); p != nil {
+	if p := cmp.Or(conf.CheckProtocolMap(), checkPasswords(conf, options.Scram)); p != nil {
 		return nil, p
 	}
-	if err := refuseMissingVolumes(root, dirs); err != nil {
+	if err := refuseMissingVolumes(options.Root, dirs); err != nil {
 		return nil, err
 	}
 	// The id is always new. With the old id and empty metadata, the brokers would delete their partitions.

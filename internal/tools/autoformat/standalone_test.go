@@ -24,7 +24,7 @@ func TestStandaloneFormatsOnlyANewLoneController(t *testing.T) {
 			m := newMachine(t, "controller", onlyItself, "log.dirs=$/d1,$/d2")
 			c.change(m)
 			o := m.options()
-			plan, err := PlanStandalone(o.Config, o.Format, o.Root)
+			plan, err := PlanStandalone(o)
 			r := Result{Outcome: Nothing}
 			if plan != nil {
 				r.Outcome = Bootstrapped

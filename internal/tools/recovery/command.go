@@ -17,6 +17,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/autoformat"
 	"kstorage/internal/tools/client"
@@ -84,6 +85,11 @@ func (c *Command) Run(ctx context.Context) (*Result, error) {
 	if metaprops.Load(nil, c.Config.MetadataLogDir, nil).Dirs[0].State == metaprops.Empty {
 		return c.runEmpty(ctx)
 	}
+	if c.Config.IsBroker { // the plan would miss the replicas in the real directory
+		if err := logdir.RefuseUnreplacedFor("look for this node's replicas in", c.Config); err != nil {
+			return nil, err
+		}
+	}
 	if err := requireOwnDirectories(dirs, c.Config); err != nil {
 		return nil, err
 	}
@@ -107,6 +113,9 @@ func (c *Command) Run(ctx context.Context) (*Result, error) {
 
 // runEmpty recovers a controller that is not formatted.
 func (c *Command) runEmpty(ctx context.Context) (*Result, error) {
+	if err := logdir.RefuseUnreplaced(c.Config); err != nil {
+		return nil, err
+	}
 	if err := c.Config.CheckControllerLists(); err != nil {
 		return nil, err
 	}
