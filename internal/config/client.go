@@ -34,5 +34,8 @@ func (f ClientFile) Joined(key string) error {
 	return errors.New(f.config.newWarning(key, p.joinedWhat()+"; "+p.joinedFix()).what)
 }
 
+// IsPlaceholder is like Config.IsPlaceholder.
+func (f ClientFile) IsPlaceholder(password string) bool { return f.config.IsPlaceholder(password) }
+
 // Conceal is like Config.Conceal.
 func (f ClientFile) Conceal(err error) error { return f.config.Conceal(err) }

@@ -22,6 +22,8 @@ type Client struct {
 	user      string         // of PLAIN and SCRAM
 	password  func() string  // a function, so that printing the struct cannot reveal it
 	warnings  warnings
+
+	unreplaced string // "password" or "user name", if that is the text of a reference: see Suspect
 }
 
 // ReadClient reads the settings with which a running node connects to others, with one of Kafka's security protocols.

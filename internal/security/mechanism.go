@@ -24,12 +24,16 @@ func (c *Client) Mechanism() sasl.Mechanism {
 // HasIssuer reports whether a mechanism gets its credentials from a KDC or a token server.
 func HasIssuer(mechanism string) bool { return mechanism == gssapi || mechanism == oauthBearer }
 
-// ExplainRejection adds the likely cause to a server's rejection of a session's credentials, if there is one. fix is ""
-// for a password.
+// ExplainRejection adds the likely cause to a server's rejection of a session's credentials, if there is one. fix may
+// be "".
 func (c *Client) ExplainRejection(session sasl.Session, err error) (fix string, _ error) {
 	if issued, ok := session.(interface{ ExplainRejection() (what, fix string) }); ok {
 		what, fix := issued.ExplainRejection()
 		return fix, fmt.Errorf("%w (%s)", err, what)
+	}
+	if c.unreplaced != "" {
+		cause := "probably because a reference in the " + c.unreplaced + " was not replaced"
+		return fixUnreplaced("this command"), fmt.Errorf("%w (%s)", err, cause)
 	}
 	if javaprops.IsMisreadUTF8(c.user) || javaprops.IsMisreadUTF8(c.password()) {
 		return "", fmt.Errorf("%w (the credentials look like UTF-8, but %s)", err, javaprops.Latin1Advice)

@@ -13,6 +13,18 @@ import (
 // IsPlaceholder reports whether a password is the text of a reference that was not replaced.
 type IsPlaceholder func(password string) bool
 
+// Suspect lets ExplainRejection name credentials that are the text of a reference. The client still sends them, because
+// a Kafka node with the same text accepts them. Call it before the client is used. c may be nil.
+func (c *Client) Suspect(isPlaceholder IsPlaceholder) {
+	switch {
+	case c == nil || c.password == nil:
+	case isPlaceholder(c.password()):
+		c.unreplaced = "password"
+	case isPlaceholder(c.user):
+		c.unreplaced = "user name"
+	}
+}
+
 // refuse returns a problem if a user of the PLAIN modules has such a password. where is the source of the modules.
 //
 // Unlike Kafka, which authenticates every client that knows or guesses the text of the reference.
@@ -37,9 +49,14 @@ func (isPlaceholder IsPlaceholder) refuse(modules []loginModule, where string, g
 	if line := newJAASLine(enabledKey, "PLAIN"); isSet(get, line.key) {
 		p.Where = fmt.Sprintf("listener.name.%s.%s (%s)", strings.ToLower(listener), line.key, where)
 		p.Source = where
-		p.Fix = "give the node the variable or the file that the reference names\n" +
-			`if it has that already, see "If a reference is not replaced" in docs/configuration.md`
+		p.Fix = fixUnreplaced("the node")
 	}
 	p.AddFix("if that text is meant as the password, choose another password")
 	return p
+}
+
+// fixUnreplaced is the way out for the process that has read a reference.
+func fixUnreplaced(process string) string {
+	return "give " + process + " the variable or the file that the reference names\n" +
+		`if it has that already, see "If a reference is not replaced" in docs/configuration.md`
 }

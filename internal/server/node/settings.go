@@ -212,8 +212,10 @@ func (r *settingsReader) refuseUnsupported() {
 
 // client returns the TLS and SASL settings with which this node connects to a listener of other nodes.
 func (r *settingsReader) client(listener, mechanismKey string) *security.Client {
-	c, err := security.ReadClient(r.Protocols[listener], mechanismKey, r.Security(listener))
-	r.errs = errors.Join(r.errs, err)
+	own := r.PartialSecurity(listener)
+	c, err := security.ReadClient(r.Protocols[listener], mechanismKey, own.Lookup)
+	r.errs = errors.Join(r.errs, own.Checked(err))
+	c.Suspect(r.IsPlaceholder)
 	return c
 }
 
@@ -236,8 +238,9 @@ func (r *settingsReader) port(key string, l config.Listener) uint16 {
 func (r *settingsReader) listeners(users security.Users) []listen {
 	var out []listen
 	for _, l := range r.Listeners {
-		protection, err := security.ReadNodeServer(r.Protocols[l.Name], r.Security(l.Name), users, r.IsPlaceholder)
-		r.errs = errors.Join(r.errs, err)
+		own := r.PartialSecurity(l.Name)
+		protection, err := security.ReadNodeServer(r.Protocols[l.Name], own.Lookup, users, r.IsPlaceholder)
+		r.errs = errors.Join(r.errs, own.Checked(err))
 		isController := slices.Contains(r.ControllerListenerNames, l.Name)
 		out = append(out, listen{l.Name, l.Host, r.port("listeners", l), isController, protection})
 	}

@@ -40,6 +40,7 @@ func NodeSecurity(conf *config.Config) (*security.Client, error) {
 	listener := conf.ControllerListener()
 	settings := conf.TrackSecurity(listener)
 	c, err := security.ReadCommandClient(conf.Protocols[listener], "sasl.mechanism.controller.protocol", settings.Lookup)
+	c.Suspect(conf.IsPlaceholder)
 	return c, cmp.Or(settings.Check(), conf.Conceal(err))
 }
 
