@@ -51,16 +51,21 @@ func forReleases(t *testing.T, versions []string, test func(c *voterCluster)) {
 	for _, version := range versions {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
-			c := &voterCluster{t: t, nodes: map[int]*node{}, servers: map[int]*server{}, written: map[string]int{}}
-			c.kafka, _ = releaseOf(t, version)
-			c.machines = newNetwork(t, voterMachines)
-			for i, m := range c.machines {
-				m.shell(t, "ip addr add "+ipOf("old", i+1)+"/24 dev eth0")
-			}
-			c.resolve("old", "kafka")
-			test(c)
+			kafka, _ := releaseOf(t, version)
+			test(newVoterCluster(t, kafka))
 		})
 	}
+}
+
+// newVoterCluster returns a cluster that has its machines, but no node yet.
+func newVoterCluster(t *testing.T, kafka *release) *voterCluster {
+	c := &voterCluster{t: t, kafka: kafka, nodes: map[int]*node{}, servers: map[int]*server{}, written: map[string]int{}}
+	c.machines = newNetwork(t, voterMachines)
+	for i, m := range c.machines {
+		m.shell(t, "ip addr add "+ipOf("old", i+1)+"/24 dev eth0")
+	}
+	c.resolve("old", "kafka")
+	return c
 }
 
 func ipOf(name string, id int) string {

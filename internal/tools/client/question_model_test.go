@@ -48,6 +48,8 @@ type model struct {
 	hidesTopic  bool                     // the user may not describe t
 
 	listeners map[int32][]metadata.Endpoint // in the registrations of the brokers; nil: one without security each
+
+	deniesSettings bool // the user may not describe the settings of a broker
 }
 
 var modelBrokers = []int32{4, 5, 6}
@@ -181,6 +183,9 @@ func (m *model) describeCluster(asked int32) kmsg.Response {
 		member := kmsg.DescribeClusterResponseBroker{NodeID: id, Host: fmt.Sprint("c", id), Port: 1}
 		if asked > 3 {
 			member = kmsg.DescribeClusterResponseBroker{NodeID: id + 3, Host: fmt.Sprint("b", id+3), Port: 1}
+			if listeners := m.listeners[id+3]; len(listeners) > 0 {
+				member.Host = listeners[0].Host
+			}
 		}
 		r.Brokers = append(r.Brokers, member)
 	}
@@ -240,6 +245,12 @@ func (m *model) describeConfigs(id int32, q kmsg.DescribeConfigsRequestResource)
 	case q.ResourceType == kmsg.ConfigResourceTypeBroker && id <= 3:
 		r.Configs = append(r.Configs, configs{
 			{Name: rolesKey, Value: new("controller")}, {Name: autoJoinKey, Value: new("true")}}...)
+	case q.ResourceType == kmsg.ConfigResourceTypeBroker && m.deniesSettings:
+		r.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+		r.Configs = nil
+	case q.ResourceType == kmsg.ConfigResourceTypeBroker && q.ResourceName != fmt.Sprint(id):
+		r.ErrorCode = kerr.InvalidRequest.Code
+		r.Configs = nil
 	case q.ResourceType == kmsg.ConfigResourceTypeBroker:
 	case m.code(kmsg.DescribeConfigs) != 0:
 		r.ErrorCode = m.code(kmsg.DescribeConfigs)

@@ -23,6 +23,7 @@ type Survey struct {
 	Logs          bool // with Partitions and AsksBrokers: ask the brokers for their logs of offline partitions
 	Settings      bool // ask the nodes for their releases and for the settings in their files
 	AsksBrokers   bool // with Settings: a broker must respond to count as in service
+	Shared        bool // with Registrations: ask which broker responds at an address that brokers share
 	Upgrade       bool // find out the release of the leader, also through a broker
 
 	Voters     int    // how many the caller waits for; only for the fix of a timeout
@@ -223,6 +224,9 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 	}
 	if s.FormerBroker != nil {
 		s.probeBroker(ctx, s.view.Node(*s.FormerBroker))
+	}
+	if s.Shared {
+		s.checkSharedAddresses(ctx, n)
 	}
 	if s.Settings {
 		outdated := s.askNodes(ctx)

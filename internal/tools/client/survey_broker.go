@@ -166,6 +166,7 @@ func (s *surveyor) addBrokers(ctx context.Context, broker Node) error {
 	for _, m := range s.cluster.discovery.behindProxy(ctx, broker).members() {
 		s.view.Node(m.ID).BrokerListeners = []string{m.Address}
 		s.addresses[m.ID] = []Node{m}
+		s.view.Node(m.ID).UsableListeners = []string{m.Address}
 	}
 	s.view.HasFencedBrokers = evidence.Is(r.Version >= 2) // KIP-1073
 	if s.view.HasFencedBrokers.IsNo() && s.Registrations && s.Stopping == nil {

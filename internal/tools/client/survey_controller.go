@@ -111,6 +111,9 @@ func (s *surveyor) addBroker(leader Node, b *metadata.Broker, dynamicMinISR evid
 		n.BrokerAddress = evidence.Of(n.BrokerListeners[0])
 	}
 	usable := s.usableListeners(leader, b)
+	for _, listener := range usable {
+		n.UsableListeners = append(n.UsableListeners, listener.Address)
+	}
 	if n.Unfenced.IsYes() && len(usable) > 0 {
 		s.sharesProtocol = true
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -19,9 +20,10 @@ import (
 // findBroker returns an unfenced broker at the first address that only it has, and at which a broker responds.
 func (s *surveyor) findBroker(ctx context.Context, id int32) (Node, error) {
 	addresses := s.addresses[id]
+	advertisers := s.advertisers()
 	var failures []string
 	for _, n := range addresses {
-		if owners := s.advertisersOf(n.Address); len(owners) > 1 {
+		if owners := advertisers.of(n.Address); len(owners) > 1 {
 			failures = append(failures, fmt.Sprintf("%s share the address %s", problem.Named("broker", owners), n.Address))
 			continue
 		}
@@ -44,19 +46,26 @@ func (s *surveyor) findBroker(ctx context.Context, id int32) (Node, error) {
 	return Node{}, errors.New(strings.Join(failures, "; "))
 }
 
-// advertisersOf returns the unfenced brokers that have an address, in order. A fenced one does not count, because a
+// advertisers has the unfenced brokers of each address, by its normalAddress. A fenced one does not count, because a
 // broker with a new id may have taken over its address.
-func (s *surveyor) advertisersOf(address string) (ids []int32) {
-	wanted := normalAddress(address)
-	isSame := func(other string) bool { return normalAddress(other) == wanted }
-	for id, n := range s.view.Nodes {
-		if n.Unfenced.IsYes() && slices.ContainsFunc(n.BrokerListeners, isSame) {
-			ids = append(ids, id)
+type advertisers map[string][]int32
+
+func (s *surveyor) advertisers() advertisers {
+	all := advertisers{}
+	for _, id := range slices.Sorted(maps.Keys(s.view.Nodes)) {
+		n := s.view.Nodes[id]
+		for _, listener := range n.BrokerListeners {
+			address := normalAddress(listener)
+			if n.Unfenced.IsYes() && !slices.Contains(all[address], id) {
+				all[address] = append(all[address], id)
+			}
 		}
 	}
-	slices.Sort(ids)
-	return ids
+	return all
 }
+
+// of returns the brokers that have an address, in order.
+func (a advertisers) of(address string) []int32 { return a[normalAddress(address)] }
 
 // normalAddress returns one spelling for the addresses that are the same without a look at the DNS.
 func normalAddress(address string) string {

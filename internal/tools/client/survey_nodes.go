@@ -279,7 +279,8 @@ func (s *surveyor) fileMatters(n *health.Node) bool {
 	own, ownKnown := n.DynamicMinISR.Get()
 	overridden := ownKnown && max(shared, own) != health.NotSet
 	needsMinISR := s.Stopping != nil && !overridden
-	return !n.IsFenced() && !n.AppliesMetadata.IsNo() && (needsMinISR || s.Upgrade)
+	isOutOfService := n.IsFenced() || n.AppliesMetadata.IsNo() || n.Copied != nil
+	return !isOutOfService && (needsMinISR || s.Upgrade)
 }
 
 // minISRFrom returns the min.insync.replicas that one source sets, or health.NotSet.

@@ -26,8 +26,10 @@ type Node struct {
 
 	ControllerAddress, BrokerAddress evidence.Value[string] // from its registrations
 
-	BrokerListeners []string // all addresses of its broker that the client has seen
-	BrokerProbes    []Probe  // of these addresses; only for CanUnregisterBroker
+	BrokerListeners []string       // all addresses of its broker that the client has seen
+	UsableListeners []string       // those of them that have the security protocol of the client
+	BrokerProbes    []Probe        // of these addresses; only for CanUnregisterBroker
+	Copied          *CopiedAddress // set if these addresses are seen to lead to another broker
 
 	Ranges evidence.Value[[]features.Range]         // the feature levels that it supports
 	Newest evidence.Value[features.MetadataVersion] // its highest metadata.version, which may be unstable
@@ -112,12 +114,23 @@ func (v *View) outOfService(n *Node) string {
 		return "may be fenced"
 	case n.ShuttingDown.IsYes():
 		return "is shutting down"
+	case n.Copied != nil:
+		return n.Copied.describe()
 	case n.Responds.IsNo():
 		return "does not respond"
 	case !v.Watch.IsCaughtUp(n.ID) || n.AppliesMetadata.IsNo(): // it would not learn of its election in time
 		return "is behind in the metadata log"
 	}
 	return ""
+}
+
+// absence is the sentence about a broker that is out of service. It has the way out if waiting does not help.
+func (v *View) absence(n *Node) string {
+	sentence := fmt.Sprintf("broker %d %s", n.ID, v.outOfService(n))
+	if n.Copied != nil {
+		sentence += " (" + fixCopiedAddress + ")"
+	}
+	return sentence
 }
 
 // minISR returns the min.insync.replicas that a broker applies to topics without their own. As in Kafka, the broker's

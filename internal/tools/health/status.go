@@ -260,14 +260,13 @@ func (v *View) brokerFaults(r Requirements) (faults []string) {
 		if !n.storesTopics() {
 			continue
 		}
-		why := v.outOfService(n)
 		// A client that cannot see whether a broker is fenced cannot see the partitions either. That fault has the cause.
 		reportedWithPartitions := r.Partitions && n.Unfenced.IsUnknown() && v.Watch.IsUp(n.ID)
 		switch {
-		case why == "":
+		case v.outOfService(n) == "":
 			inService++
 		case !reportedWithPartitions:
-			absent = append(absent, fmt.Sprintf("broker %d %s", n.ID, why))
+			absent = append(absent, v.absence(n))
 		}
 	}
 	if inService < r.Brokers {

@@ -66,7 +66,8 @@ func CanStop(v *View, r StopRequest) (*Stop, error) {
 		return s, nil
 	}
 
-	partitionObstacles, unavailable := v.checkPartitions(r)
+	stale := v.sharedWithStaleBrokers(r.NodeID)
+	partitionObstacles, unavailable := v.checkPartitions(r, stale)
 	s.NeedsMoreVoters = v.needsDowntime(r.NodeID) && !r.AllowDowntime
 	s.Warnings = slices.Concat(v.handshakeWarnings(), unavailable)
 	obstacles := slices.Concat(
@@ -74,7 +75,7 @@ func CanStop(v *View, r StopRequest) (*Stop, error) {
 		v.quorumObstacles(r),
 		v.certificateObstacles(r.NodeID),
 		partitionObstacles,
-		v.staleBrokerObstacles(r.NodeID),
+		v.staleBrokerObstacles(r.NodeID, stale),
 	)
 	if len(obstacles) > 0 {
 		s.Reason = strings.Join(obstacles, "; ")
@@ -186,6 +187,9 @@ type stopEffects struct {
 	// These have too few replicas to ever spare one. Waiting would not help, so they only get a warning.
 	singleReplica  Tally
 	noSpareReplica Tally // they have at most min.insync.replicas replicas
+
+	cutOffLeaders map[int32]bool // see View.cutOffLeaders
+	cutOff        Tally          // such a broker leads them, and too few other replicas are in sync
 }
 
 // add counts a partition of the stopping node. minimums is from otherBrokers.
@@ -196,6 +200,8 @@ func (e *stopEffects) add(p *Partition, minimums map[int32]evidence.Value[int], 
 	switch {
 	case others == 0:
 		e.singleReplica.add(p)
+	case e.cutOffLeaders[p.Leader] && inSync < max(minimum, 1):
+		e.cutOff.add(p)
 	case inSync == 0 && p.Leader == metadata.NoLeader:
 		e.offline.add(p)
 	case inSync == 0:
@@ -221,8 +227,8 @@ func (e *stopEffects) offlineSentence() []string {
 }
 
 // checkPartitions returns the obstacles among the partitions of the node. unavailable has warnings about the partitions
-// that will be offline or refuse acks=all, whenever the node stops.
-func (v *View) checkPartitions(r StopRequest) (obstacles, unavailable []string) {
+// that will be offline or refuse acks=all, whenever the node stops. stale is from sharedWithStaleBrokers.
+func (v *View) checkPartitions(r StopRequest, stale map[int32]*Tally) (obstacles, unavailable []string) {
 	if v.isOnlyController(r.NodeID) {
 		return nil, nil
 	}
@@ -231,7 +237,7 @@ func (v *View) checkPartitions(r StopRequest) (obstacles, unavailable []string) 
 		return []string{v.partitionsUnseen()}, nil
 	}
 	minimums, absent := v.otherBrokers(r)
-	var effects stopEffects
+	effects := stopEffects{cutOffLeaders: v.cutOffLeaders(r.NodeID)}
 	for p := range partitions {
 		if p.Replicas.Contains(r.NodeID) {
 			effects.add(p, minimums, r)
@@ -244,7 +250,12 @@ func (v *View) checkPartitions(r StopRequest) (obstacles, unavailable []string) 
 		effects.belowMinimum.sentence("would be below min.insync.replicas"),
 	)
 	if len(obstacles) > 0 { // the absent brokers are the likely cause
-		obstacles = append(obstacles, absent...)
+		for _, n := range absent {
+			if stale[n.ID] == nil { // staleBrokerObstacles describes the others
+				obstacles = append(obstacles, v.absence(n))
+			}
+		}
+		obstacles = append(obstacles, v.ownCopiedAddress(r.NodeID)...)
 	}
 	wayOut := "allow this client to describe the configurations of brokers and topics, " +
 		"or pass the highest value of any broker, also a dynamic one, with --min-insync-replicas"
@@ -258,6 +269,7 @@ func (v *View) checkPartitions(r StopRequest) (obstacles, unavailable []string) 
 	unavailable = slices.Concat(
 		effects.singleReplica.sentence("with one replica will be offline"+meanwhile),
 		effects.noSpareReplica.sentence("with no more replicas than min.insync.replicas will refuse acks=all"+meanwhile),
+		effects.cutOff.sentence("whose leader no client or follower reaches will be offline or refuse acks=all"+meanwhile),
 	)
 	return obstacles, unavailable
 }
@@ -267,16 +279,16 @@ func (v *View) checkPartitions(r StopRequest) (obstacles, unavailable []string) 
 //
 // The controller may elect a stale broker, which would not learn that it leads. If that broker leads already, it would
 // not learn that the ISR has shrunk, and acks=all would wait for the node that has stopped.
-func (v *View) staleBrokerObstacles(stopping int32) (obstacles []string) {
-	shared := v.sharedWithStaleBrokers(stopping)
+func (v *View) staleBrokerObstacles(stopping int32, shared map[int32]*Tally) (obstacles []string) {
 	isMutual := false
 	for _, id := range slices.Sorted(maps.Keys(shared)) {
-		if shared[id].Count == 0 {
-			continue
+		fix := "stop or repair that broker"
+		if v.copiedAddress(id) != nil {
+			fix = fixCopiedAddress
 		}
-		obstacles = append(obstacles, fmt.Sprintf("broker %d %s, but is not fenced and may lead %s: stop or repair "+
-			"that broker", id, v.outOfService(v.Nodes[id]), shared[id].describe("partition")))
-		if reverse := v.sharedWithStaleBrokers(id)[stopping]; reverse != nil && reverse.Count > 0 {
+		obstacles = append(obstacles, fmt.Sprintf("broker %d %s, but is not fenced and may lead %s: %s",
+			id, v.outOfService(v.Nodes[id]), shared[id].describe("partition"), fix))
+		if v.sharedWithStaleBrokers(id)[stopping] != nil {
 			isMutual = true
 		}
 	}
@@ -287,7 +299,8 @@ func (v *View) staleBrokerObstacles(stopping int32) (obstacles []string) {
 	return obstacles
 }
 
-// sharedWithStaleBrokers returns, for each other stale broker, the partitions of the stopping node that depend on it.
+// sharedWithStaleBrokers returns the partitions of the stopping node that depend on another stale broker, by the id of
+// that broker.
 func (v *View) sharedWithStaleBrokers(stopping int32) map[int32]*Tally {
 	partitions, known := v.Partitions.Get()
 	if !known { // checkPartitions reports that
@@ -296,7 +309,7 @@ func (v *View) sharedWithStaleBrokers(stopping int32) map[int32]*Tally {
 	shared := map[int32]*Tally{}
 	for _, n := range v.Nodes {
 		mayBeElected := n.Broker.IsYes() && !n.Unfenced.IsNo() && !n.ShuttingDown.IsYes()
-		if n.ID != stopping && mayBeElected && v.outOfService(n) != "" {
+		if n.ID != stopping && mayBeElected && v.outOfServiceBeside(n, stopping) != "" {
 			shared[n.ID] = new(Tally)
 		}
 	}
@@ -310,6 +323,7 @@ func (v *View) sharedWithStaleBrokers(stopping int32) map[int32]*Tally {
 			}
 		}
 	}
+	maps.DeleteFunc(shared, func(_ int32, partitions *Tally) bool { return partitions.Count == 0 })
 	return shared
 }
 
@@ -324,20 +338,19 @@ func (p *Partition) leadersWithout(stopping int32) []int32 {
 	return nil
 }
 
-// otherBrokers returns the min.insync.replicas of each other broker that is in service. absent describes the Kafka
+// otherBrokers returns the min.insync.replicas of each other broker that is in service. absent has the Kafka
 // brokers that are out of service.
-func (v *View) otherBrokers(r StopRequest) (minimums map[int32]evidence.Value[int], absent []string) {
+func (v *View) otherBrokers(r StopRequest) (minimums map[int32]evidence.Value[int], absent []*Node) {
 	minimums = map[int32]evidence.Value[int]{}
 	for _, n := range v.sortedNodes() {
 		if !n.Broker.IsYes() || n.ID == r.NodeID {
 			continue
 		}
-		why := v.outOfService(n)
 		switch {
-		case why == "":
+		case v.outOfServiceBeside(n, r.NodeID) == "":
 			minimums[n.ID] = v.minISR(n, r.MinISR)
 		case n.storesTopics():
-			absent = append(absent, fmt.Sprintf("broker %d %s", n.ID, why))
+			absent = append(absent, n)
 		}
 	}
 	return minimums, absent
