@@ -28,16 +28,24 @@ x-controller: &controller
     interval: 5s
     start_period: 1m
 
-# Each Kafka node needs two services. The first formats the volume and writes server.properties to it. The second
-# starts Kafka from that file.
+# Each Kafka node needs two services. The first formats the volume and writes server.properties to it. It also copies
+# kstorage to a second volume, because Kafka's image lacks that program.
 x-format: &format
   image: kstorage
   command: [format, --auto, --kafka-version, 4.4.0, --timeout, 5m, --config-from-env,
-            --write-config, /var/lib/kafka/server.properties]
+            --write-config, /var/lib/kafka/server.properties, --write-program, /data/kstorage]
 
+# The second service starts Kafka from that file. After a crash or a reboot, Docker restarts only this service, so it
+# checks the volume again. The trap lets Docker stop the container while that check waits.
 x-kafka: &kafka
   image: apache/kafka:4.4.0
-  command: [/opt/kafka/bin/kafka-server-start.sh, /var/lib/kafka/server.properties]
+  command:
+    - bash
+    - -c
+    - |
+      trap 'exit 1' TERM
+      kstorage format --auto /var/lib/kafka/server.properties &
+      wait $$! && exec /opt/kafka/bin/kafka-server-start.sh /var/lib/kafka/server.properties
   restart: unless-stopped
   stop_grace_period: 2m
 
@@ -64,7 +72,8 @@ services:
       KAFKA_ADVERTISED_LISTENERS: CONTROLLER://controller-3:9093
     volumes: [controller-3:/var/lib/kafka]
 
-  # For Kafka's own controllers, replace each service above with these two, and N with the controller's number:
+  # For Kafka's own controllers, replace each service above with these two, and N with the controller's number.
+  # Also add controller-N-program to the volumes at the end of this file.
   #
   # controller-N-format:
   #   <<: *format
@@ -73,12 +82,12 @@ services:
   #     KAFKA_NODE_ID: N
   #     KAFKA_ADVERTISED_LISTENERS: CONTROLLER://controller-N:9093
   #   networks: {default: {aliases: [controller-N]}} # empty controllers meet at their advertised addresses
-  #   volumes: [controller-N:/var/lib/kafka]
+  #   volumes: [controller-N:/var/lib/kafka, controller-N-program:/data]
   # controller-N:
   #   <<: *kafka
   #   depends_on: {controller-N-format: {condition: service_completed_successfully}}
   #   environment: *controller-N
-  #   volumes: [controller-N:/var/lib/kafka]
+  #   volumes: [controller-N:/var/lib/kafka, "controller-N-program:/usr/local/bin:ro,nocopy"]
 
   broker-format:
     <<: *format
@@ -103,12 +112,13 @@ services:
       KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: 1
       KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR: 1
       KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR: 1
-    volumes: [broker:/var/lib/kafka]
+    volumes: [broker:/var/lib/kafka, broker-program:/data]
   broker:
     <<: *kafka
     depends_on: {broker-format: {condition: service_completed_successfully}}
     environment: *broker # so that Compose recreates the broker when a setting changes
-    volumes: [broker:/var/lib/kafka]
+    # Without nocopy, Docker would give the new volume to root, and the first service could not write to it.
+    volumes: [broker:/var/lib/kafka, "broker-program:/usr/local/bin:ro,nocopy"]
     ports: ["127.0.0.1:9092:9092"]
     healthcheck: # Kafka opens its ports when the controllers have unfenced it
       test: [CMD, bash, -c, "</dev/tcp/127.0.0.1/19092"]
@@ -120,3 +130,4 @@ volumes:
   controller-2:
   controller-3:
   broker:
+  broker-program:

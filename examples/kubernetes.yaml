@@ -115,7 +115,8 @@ spec:
         - name: format
           image: kstorage:VERSION # replace this with the image in your registry
           imagePullPolicy: IfNotPresent
-          args: [format, --auto, --timeout, 1h, --config-from-env, --write-config, /config/server.properties]
+          args: [format, --auto, --timeout, 1h, --config-from-env, --write-config, /config/server.properties,
+                 --write-program, /program/kstorage]
           env:
             - name: INDEX
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
@@ -140,11 +141,26 @@ spec:
           # A broker that joins a large cluster needs more. Without a limit, it can use the pod's 2 GiB.
           resources: {requests: {cpu: 100m, memory: 128Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          volumeMounts: [{name: data, mountPath: /var/lib/kafka}, {name: config, mountPath: /config}]
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kafka}
+            - {name: config, mountPath: /config}
+            - {name: program, mountPath: /program}
       containers:
         - name: broker
           image: apache/kafka:4.4.0
-          command: [/opt/kafka/bin/kafka-server-start.sh, /config/server.properties]
+          # When Kafka exits, the kubelet restarts only this container. So it checks the volume again, with the copy of
+          # kstorage from the init container. The trap lets the kubelet stop the container while that check waits.
+          # After a refusal, the sleep leaves time for a repair with kubectl exec.
+          command:
+            - bash
+            - -c
+            - |
+              trap 'exit 1' TERM
+              kstorage format --auto --timeout 1h /config/server.properties &
+              wait $! && exec /opt/kafka/bin/kafka-server-start.sh /config/server.properties
+              sleep 300 &
+              wait $!
+              exit 1
           env: # The image has an archive of classes, with which the JVM starts faster.
             - {name: KAFKA_JVM_PERFORMANCE_OPTS, value: "-XX:SharedArchiveFile=/opt/kafka/kafka.jsa"}
           ports: [{containerPort: 9092}]
@@ -155,8 +171,11 @@ spec:
           # longer to catch up.
           readinessProbe: {tcpSocket: {port: 9092}, initialDelaySeconds: 60, periodSeconds: 2}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
-          volumeMounts: [{name: data, mountPath: /var/lib/kafka}, {name: config, mountPath: /config}]
-      volumes: [{name: config, emptyDir: {}}]
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kafka}
+            - {name: config, mountPath: /config}
+            - {name: program, mountPath: /usr/local/bin, readOnly: true}
+      volumes: [{name: config, emptyDir: {}}, {name: program, emptyDir: {}}]
   volumeClaimTemplates:
     - metadata: {name: data} # for the topics, and the broker's copy of the metadata log
       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 20Gi}}}

@@ -15,10 +15,10 @@ import (
 // imageClusterID is the variable from which Kafka's container image takes the cluster id.
 const imageClusterID = "CLUSTER_ID"
 
-// formatAuto is format --auto. found is the installed Kafka, or nil. It calls saveConfig when the node is formatted.
+// formatAuto is format --auto. found is the installed Kafka, or nil. It calls writeOutput when the node is formatted.
 func (s *session) formatAuto(
 	ctx context.Context, o *formatOptions, conf *config.Config, options format.Options, found *installed.Kafka,
-	saveConfig func() error,
+	writeOutput func() error,
 ) error {
 	// An init container has little memory, and by default the heap would grow to twice the size of the metadata.
 	usual := debug.SetGCPercent(25)
@@ -52,7 +52,7 @@ func (s *session) formatAuto(
 	s.WarnAll(r.Plan.Warnings)
 	s.WarnAll(r.Warnings)
 	s.noteRemoved(r.Plan)
-	if err := saveConfig(); err != nil {
+	if err := writeOutput(); err != nil {
 		return err
 	}
 	notes := join("\n", r.Notes...)

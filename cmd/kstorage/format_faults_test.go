@@ -21,6 +21,7 @@ func TestFailedWriteFailsTheCommand(t *testing.T) {
 		plain + " --write-config etc/out":      "SyncDir etc",
 		"format --auto":                        "SyncDir log/__cluster_metadata-0",
 		"format --auto --write-config etc/out": "SyncDir etc",
+		"format --auto --write-program etc/k":  "SyncDir etc",
 
 		// This request log cannot be opened, so no node starts in any case.
 		"start --standalone --request-log etc": "SyncDir log",

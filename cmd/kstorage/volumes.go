@@ -19,13 +19,15 @@ func (s *session) checkVolumes(conf *config.Config, auto bool) error {
 }
 
 // warnUnshared reports what format writes in a container of its own, where the server's container cannot see it.
-func (s *session) warnUnshared(conf *config.Config, writeConfig cli.Text) {
+func (s *session) warnUnshared(conf *config.Config, outputs ...cli.Text) {
 	if s.Root == nil {
 		return
 	}
 	paths := append([]string{conf.MetadataLogDir}, conf.LogDirs...)
-	if writeConfig.IsSet() {
-		paths = append(paths, writeConfig.Value)
+	for _, file := range outputs {
+		if file.IsSet() {
+			paths = append(paths, file.Value)
+		}
 	}
 	for _, path := range container.Unshared(s.Root, s.WorkingDir, paths) {
 		s.Warn(fmt.Sprintf("%s is on this container's own file system, so the server's container does not see it; "+

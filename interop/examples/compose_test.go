@@ -21,10 +21,6 @@ const (
 	controllerSettings = "x-controller-settings: &controller-settings\n"
 )
 
-// statusFromOutside waits for three voters whose image has no kstorage.
-const statusFromOutside = `docker run --rm --network kafka_default kstorage status --voters 3 --wait --timeout 3m \
-	--bootstrap-controller controller-1:9093,controller-2:9093,controller-3:9093`
-
 func (d *docker) addSetting(group, line string) {
 	d.Helper()
 	d.edit("compose.yaml", group, group+"  "+line+"\n")
@@ -61,14 +57,18 @@ func TestCompose(t *testing.T) {
 	if log := d.log("broker-format"); strings.Contains(log, "WARNING") {
 		t.Errorf("format warns:\n%s", log)
 	}
+	d.requireQuietGuard(d.log("broker"))
 
 	// This also runs format again, beside the running broker.
 	requireVoters(t, d.sh(page[1]), "1", "2", "3")
 	client.check("after a lost controller volume")
 
 	d.crash()
+	d.startWithoutControllers("broker")
 	d.sh(page[0])
 	client.check("after a crash of everything")
+
+	d.restartWithoutTopicID(client)
 
 	d.sh("docker compose rm --stop --force broker broker-format; docker volume rm kafka_broker")
 	d.sh(page[0])
@@ -87,13 +87,15 @@ func TestComposeWithKafkaControllers(t *testing.T) {
 	d.sh("docker compose up --wait")
 	client.check("first")
 
-	d.sh(statusFromOutside)
-	d.sh(`docker compose rm --stop --force controller-1 controller-1-format; docker volume rm kafka_controller-1
-		docker compose up --wait`)
-	requireVoters(t, d.sh(statusFromOutside), "1", "2", "3")
+	for _, service := range slices.Concat(controllers, []string{"broker"}) {
+		d.requireQuietGuard(d.log(service))
+	}
+	replace := strings.Replace(d.blocks("Docker Compose")[1], "--force", "--force controller-1-format", 1)
+	requireVoters(t, d.sh(replace), "1", "2", "3")
 	client.check("after a lost controller volume")
 
 	d.crash()
+	d.startWithoutControllers("broker", "controller-2")
 	d.sh("docker compose up --wait")
 	client.check("after a crash of everything")
 }

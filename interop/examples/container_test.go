@@ -23,6 +23,8 @@ type container struct {
 	mounts      map[string]string // directories of the host by their path in the container
 	readOnly    bool
 
+	readOnlyMounts []string // paths among mounts
+
 	sandbox *sandbox
 	root    string
 	process *cluster.Process
@@ -40,6 +42,9 @@ func (h *host) start(c *container, s *sandbox) error {
 	err = errors.Join(err, image.build(c.root))
 	for path, dir := range c.mounts {
 		err = errors.Join(err, shell(`mkdir -p "$1"; mount --bind "$2" "$1"`, c.root+path, dir))
+	}
+	for _, path := range c.readOnlyMounts {
+		err = errors.Join(err, shell(`mount -o remount,bind,ro "$1"`, c.root+path))
 	}
 	for _, path := range image.volumes {
 		if c.mounts[path] == "" { // an anonymous volume hides what is there
@@ -72,6 +77,7 @@ func (c *container) command(args []string) *exec.Cmd {
 		args...)...)
 	const path = "PATH=/opt/java:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 	cmd.Env = append([]string{path, "HOSTNAME=" + c.sandbox.hostname}, c.env...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a real container's other processes end with its first one
 	return cmd
 }
 

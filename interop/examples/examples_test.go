@@ -64,6 +64,7 @@ func TestKubernetes(t *testing.T) {
 	k.must(k.awaitReady(""))
 	client.check("after a lost broker volume")
 
+	k.restartWithoutTopicID()
 	k.correctMistypedSetting()
 
 	scale := k.blocks("Scale the controllers")

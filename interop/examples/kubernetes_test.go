@@ -74,12 +74,18 @@ type containerSpec struct {
 		Name, Value string
 		ValueFrom   map[string]map[string]string `yaml:"valueFrom"`
 	}
-	VolumeMounts    []map[string]string `yaml:"volumeMounts"`
-	LivenessProbe   probe               `yaml:"livenessProbe"`
-	ReadinessProbe  probe               `yaml:"readinessProbe"`
+	VolumeMounts    []volumeMount `yaml:"volumeMounts"`
+	LivenessProbe   probe         `yaml:"livenessProbe"`
+	ReadinessProbe  probe         `yaml:"readinessProbe"`
 	SecurityContext struct {
 		ReadOnly bool `yaml:"readOnlyRootFilesystem"`
 	} `yaml:"securityContext"`
+}
+
+type volumeMount struct {
+	Name     string
+	Path     string `yaml:"mountPath"`
+	ReadOnly bool   `yaml:"readOnly"`
 }
 
 type probe struct {
@@ -133,6 +139,8 @@ type pod struct {
 	main  atomic.Pointer[container] // nil until the init containers have completed
 	stop  chan syscall.Signal
 	ended chan struct{}
+
+	restart chan syscall.Signal // ends the running container, and starts only that one again
 }
 
 // hasCrashed reports whether a kubelet would restart one of the pod's containers.
@@ -248,6 +256,7 @@ func (k *kubernetes) create(set object, name string, index int) error {
 		return errors.New(name + " needs a headless Service that selects it, and the policy Parallel")
 	}
 	p := &pod{spec: set.Spec.Template.Spec, stop: make(chan syscall.Signal, 1), ended: make(chan struct{})}
+	p.restart = make(chan syscall.Signal, 1)
 	domain, always := set.Spec.ServiceName+"."+searchDomains[0], k.objects[i].Spec.PublishNotReadyAddresses
 	p.hostname, p.hosts = name, name+"."+domain+" "+name
 	p.resolv = "search " + strings.Join(searchDomains, " ") + "\noptions ndots:5"
@@ -288,10 +297,13 @@ func (k *kubernetes) create(set object, name string, index int) error {
 	return nil
 }
 
-// runPod runs the containers in turn, until the pod is deleted. No example may rely on a restart.
+// runPod runs the containers in turn, until the pod is deleted. No example may rely on a restart, so only the test
+// causes one.
 func (k *kubernetes) runPod(p *pod, fields, volumes map[string]string) error {
-	for i, spec := range slices.Concat(p.spec.InitContainers, p.spec.Containers[:]) {
-		c, isMain := p.container(spec, fields, volumes), i == len(p.spec.InitContainers)
+	specs := slices.Concat(p.spec.InitContainers, p.spec.Containers[:])
+containers:
+	for i := 0; i < len(specs); {
+		c, isMain := p.container(specs[i], fields, volumes), i == len(p.spec.InitContainers)
 		if err := k.start(c, &p.sandbox); err != nil {
 			return err
 		}
@@ -303,14 +315,21 @@ func (k *kubernetes) runPod(p *pod, fields, volumes map[string]string) error {
 			case signal := <-p.stop:
 				p.ready.Store(false)
 				return c.stop(signal)
+			case signal := <-p.restart:
+				p.ready.Store(false)
+				if err := c.stop(signal); err != nil {
+					return err
+				}
+				continue containers
 			case <-c.process.Done():
 			case <-time.After(500 * time.Millisecond):
-				p.ready.Store(isMain && spec.ReadinessProbe.check(p.ip) == nil)
+				p.ready.Store(isMain && specs[i].ReadinessProbe.check(p.ip) == nil)
 			}
 		}
 		if err := completes(c.process); err != nil {
 			return err
 		}
+		i++
 	}
 	return p.main.Load().process.Fault("has ended")
 }
@@ -327,7 +346,10 @@ func (p *pod) container(spec containerSpec, fields, volumes map[string]string) *
 		c.env, earlier = append(c.env, v.Name+"="+value), append(earlier, "$("+v.Name+")", value)
 	}
 	for _, mount := range spec.VolumeMounts {
-		c.mounts[mount["mountPath"]] = volumes[mount["name"]]
+		c.mounts[mount.Path] = volumes[mount.Name]
+		if mount.ReadOnly {
+			c.readOnlyMounts = append(c.readOnlyMounts, mount.Path)
+		}
 	}
 	return c
 }

@@ -111,10 +111,10 @@ func (d *docker) useThreeBrokers() {
 			"ID: 100", fmt.Sprint("ID: ", 101+i),
 			":9092", fmt.Sprint(":", 9091+i),
 		).Replace(original)
-		volumes += "  " + name + ":\n"
+		volumes += "  " + name + ":\n  " + name + "-program:\n"
 	}
 	d.edit("compose.yaml", original, services)
-	d.edit("compose.yaml", "\n  broker:\n", "\n"+volumes)
+	d.edit("compose.yaml", "\n  broker:\n  broker-program:\n", "\n"+volumes)
 }
 
 // fill produces 100 records, each in a batch of its own.

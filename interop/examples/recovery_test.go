@@ -191,10 +191,8 @@ func TestComposeRecoveryWithKafkaControllers(t *testing.T) {
 	// Kafka's leader sends records to a broker before they are committed, so the broker may be ahead.
 	pipe := len(page) - 1
 	page[pipe] = strings.Replace(page[pipe], "controller-1 recover", "controller-1-format recover", 1)
-	page[confirmBlock] = withoutLastCommand(page[confirmBlock])
-	d.recoverFromPipe(page)
+	requireVoters(t, d.recoverFromPipe(page), "1", "2", "3")
 	d.sh("docker compose restart broker")
-	requireVoters(t, d.sh(statusFromOutside), "1", "2", "3")
 	d.awaitHealthy("broker")
 	client.check("after a recovery")
 }

@@ -91,6 +91,7 @@ func WithKafkaControllers(compose string) string {
 	for _, n := range []string{"1", "2", "3"} {
 		services := regexp.MustCompile(`\bN\b`).ReplaceAllString(template, n)
 		compose = regexp.MustCompile(`  controller-`+n+`:\n(    .*\n)+`).ReplaceAllLiteralString(compose, services)
+		compose += "  controller-" + n + "-program:\n" // the volumes end the file
 	}
 	return compose
 }
