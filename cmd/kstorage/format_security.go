@@ -4,8 +4,21 @@ import (
 	"kstorage/format"
 	"kstorage/internal/config"
 	"kstorage/internal/tools/installed"
+	"kstorage/internal/tools/output"
 	"kstorage/internal/tools/quorumauth"
 )
+
+// checkPasswordsForKafka checks the PLAIN users in the file of --write-config, when that file is written and when
+// --auto reads it. An operator's own file is not checked, because an init container may lack its secrets on purpose.
+func (o *formatOptions) checkPasswordsForKafka(in config.Input, conf *config.Config) error {
+	switch {
+	case o.writeConfig.IsSet():
+		return output.CheckPasswordsToWrite(conf)
+	case o.auto.On && in.IsMerged():
+		return output.CheckWrittenPasswords(conf)
+	}
+	return nil
+}
 
 // warnOfQuorumSecurity reports security settings with which the voters would elect no leader.
 func (s *session) warnOfQuorumSecurity(

@@ -43,3 +43,21 @@ func (c *Config) IsPlaceholder(password string) bool {
 func (c *Config) IsPlaceholderArgument(password string) bool {
 	return c.IsPlaceholder(password) || shellVariable.MatchString(password)
 }
+
+// IsPlaceholderForKafka is IsPlaceholder for a password that Kafka will read. Kafka can also run the config providers
+// that only Java has, so a reference to one of them is accepted.
+func (c *Config) IsPlaceholderForKafka(password string) bool {
+	return c.IsPlaceholder(password) && !callsProvider(password, c.javaOnlyProviders)
+}
+
+// IsNeverReplaced reports whether a password consists only of references that none of the file's config providers can
+// replace, such as $(PW). Kafka then uses that text as the password, whatever variables and files it has.
+func (c *Config) IsNeverReplaced(password string) bool {
+	return onlyReferences.MatchString(password) && !callsProvider(password, c.providers)
+}
+
+// callsProvider reports whether Kafka passes a reference in a text to one of these providers.
+func callsProvider(text string, providers []string) bool {
+	calls := func(parts []string) bool { return slices.Contains(providers, parts[1]) && parts[2] != "" }
+	return slices.ContainsFunc(reference.FindAllStringSubmatch(text, -1), calls)
+}

@@ -25,10 +25,33 @@ func (c *Client) Suspect(isPlaceholder IsPlaceholder) {
 	}
 }
 
-// refuse returns a problem if a user of the PLAIN modules has such a password. where is the source of the modules.
+// CheckPlainUsers returns a problem if Kafka would accept a placeholder as the password of a PLAIN user on a listener.
+// fix says how to get a reference in sasl.jaas.config replaced. All other faults of the listener are left to Kafka.
+func CheckPlainUsers(protocol string, get Lookup, isPlaceholder IsPlaceholder, fix string) error {
+	if !checksPlainPasswordsItself(protocol, get) {
+		return nil
+	}
+	modules, where, _ := newJAASLine(enabledKey, "PLAIN").modules(get)
+	return isPlaceholder.refuse(modules, where, get, fix)
+}
+
+// checksPlainPasswordsItself reports whether a Kafka listener offers PLAIN, and takes the users from its LoginModule.
+// A custom callback handler has its users elsewhere.
+func checksPlainPasswordsItself(protocol string, get Lookup) bool {
+	const defaultHandler = "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler"
+	_, hasSASL := protocolParts(protocol)
+	mechanisms, _ := defaultMechanism(enabledKey, get)
+	isPlain := func(name string) bool { return strings.TrimSpace(name) == "PLAIN" }
+	offersPlain := hasSASL && slices.ContainsFunc(strings.Split(mechanisms, ","), isPlain)
+	handler, _, _ := get("plain.sasl.server.callback.handler.class")
+	return offersPlain && (handler == "" || handler == defaultHandler)
+}
+
+// refuse returns a problem if the password of a user of the PLAIN modules is a placeholder. where is the source of the
+// modules. fix is the advice if that source is a setting, and not a JAAS file.
 //
 // Unlike Kafka, which authenticates every client that knows or guesses the text of the reference.
-func (isPlaceholder IsPlaceholder) refuse(modules []loginModule, where string, get Lookup) error {
+func (isPlaceholder IsPlaceholder) refuse(modules []loginModule, where string, get Lookup, fix string) error {
 	var users []string
 	passwords := plainUsers(modules)
 	for _, user := range slices.Sorted(maps.Keys(passwords)) {
@@ -49,7 +72,7 @@ func (isPlaceholder IsPlaceholder) refuse(modules []loginModule, where string, g
 	if line := newJAASLine(enabledKey, "PLAIN"); isSet(get, line.key) {
 		p.Where = fmt.Sprintf("listener.name.%s.%s (%s)", strings.ToLower(listener), line.key, where)
 		p.Source = where
-		p.Fix = fixUnreplaced("the node")
+		p.Fix = fix
 	}
 	p.AddFix("if that text is meant as the password, choose another password")
 	return p
