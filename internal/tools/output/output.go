@@ -2,7 +2,7 @@
 // of --write-config, and the copy of kstorage of --write-program.
 //
 // Both follow the same rules. The path is checked before anything is formatted, and the file is replaced atomically
-// afterwards. A file that is up to date stays, so that a full disk prevents no restart.
+// afterwards. A file that is up to date is not rewritten, so that the node can restart even on a full disk.
 package output
 
 import (
@@ -79,8 +79,10 @@ func Prepare(files []File, source string, c *config.Config) (write func() error,
 			continue
 		}
 		outdated = append(outdated, f)
-		defer os.Remove(f.tempPath()) // only now, because the disk must have room for all files
-		if err := disk.Temp(disk.OS, f.tempPath(), f.mode, f.content); err != nil {
+		f.removeAbandoned()
+		trial := f.newTempPath()
+		defer os.Remove(trial) // only at the end, because the disk must have room for all files
+		if err := disk.Temp(disk.OS, trial, f.mode, f.content); err != nil {
 			return nil, f.explain(err, fixPath)
 		}
 	}
@@ -108,17 +110,12 @@ func replaceAll(files []File) error {
 }
 
 func (f File) replace() error {
-	temp := f.tempPath()
+	temp := f.newTempPath()
 	defer os.Remove(temp)
 	if err := disk.Temp(disk.OS, temp, f.mode, f.content); err != nil {
 		return err
 	}
 	return disk.Replace(disk.OS, temp, f.path)
-}
-
-func (f File) tempPath() string {
-	dir, name := disk.Split(f.path)
-	return disk.Join(dir, "."+name+".kstorage")
 }
 
 func (f File) explain(err error, fix string) error {

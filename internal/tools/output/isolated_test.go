@@ -1,0 +1,3 @@
+package output
+
+import _ "kstorage/internal/testing/isolated"
