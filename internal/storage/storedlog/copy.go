@@ -112,6 +112,13 @@ func Salvage(fsys disk.FS, path string, progress Progress) (*Copy, error) {
 	if filepath.Base(path) == checkpoint.MetadataDir {
 		path = filepath.Dir(path)
 	}
+	if _, err := fsys.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return nil, &problem.Problem{
+			What: path + " does not exist",
+			Fix:  "correct the path; if the path is right, check that its disk is mounted",
+			Err:  err,
+		}
+	}
 	if _, err := fsys.Stat(filepath.Join(path, checkpoint.MetadataDir)); errors.Is(err, fs.ErrNotExist) {
 		return nil, &problem.Problem{
 			What:  path + " has no metadata log",

@@ -225,9 +225,9 @@ func TestRefusedCommandWritesNothing(t *testing.T) {
 			file("data/t7-0/00000000000000000000.log", "records")(n, c)
 		}},
 		"no copy": {prepare: func(_ *network, c *Command) { c.From = nil }, want: "there is no metadata"},
-		"a copy is missing": {want: "has no metadata log",
+		"a copy is missing": {want: "none does not exist",
 			prepare: func(n *network, c *Command) { c.From = append(c.From, filepath.Join(n.root, "none")) }},
-		"a copy is missing beside stdin": {want: "has no metadata log", prepare: func(n *network, c *Command) {
+		"a copy is missing beside stdin": {want: "none does not exist", prepare: func(n *network, c *Command) {
 			c.Stdin = archiveOf(n.t, c.From[0])
 			c.From = append(c.From, filepath.Join(n.root, "none"), Stdin)
 		}},
