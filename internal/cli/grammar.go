@@ -37,10 +37,13 @@ type Grammar struct {
 	forKafka bool // the program stands for Kafka's tool, and refuses Kafka's options where that tool does
 }
 
-// BareOption is an option whose name may be left out. Both fields are long names.
+// BareOption is an option whose name may be left out. Its fields have long names.
 type BareOption struct {
 	Name     string
 	OnlyWith string // an option that must be set too, or ""
+	// Optional is set if the command also runs without the file. An argument must then look like a file, because it may
+	// belong to another option, as an address does.
+	Optional bool
 }
 
 // RequiredFlag is an option that is required unless one of some others is set.

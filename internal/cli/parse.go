@@ -184,7 +184,7 @@ func (p *parser) options(flags []urfave.Flag, takesArgs bool) *problem.Problem {
 	}
 	allowsBare := bare.Name != "" && (bare.OnlyWith == "" || p.out.From[bare.OnlyWith] != "")
 	if allowsBare && !p.out.Typed(bare.Name) {
-		if err := p.takeBare(bare.Name, known); err != nil {
+		if err := p.takeBare(bare, known); err != nil {
 			return err
 		}
 	}
