@@ -16,6 +16,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/sasl"
+
 	"kstorage/internal/testing/pki"
 	"kstorage/internal/testing/shipped"
 	"kstorage/interop/kafkajars"
@@ -33,6 +35,8 @@ type voterCluster struct {
 	ours     int            // the node that runs kstorage, or 0
 	tls      []string       // the settings of all nodes and clients; nil: no TLS
 	written  map[string]int // the number of acknowledged records, by topic
+
+	logins []sasl.Mechanism // of the test's producer and consumer; nil: no SASL
 
 	resolvesLate int // the node whose new name leads nowhere during its first start, or 0
 }

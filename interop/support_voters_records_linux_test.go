@@ -28,7 +28,8 @@ func (c *voterCluster) newClient() *kgo.Client {
 	dial := func(_ context.Context, _, address string) (net.Conn, error) {
 		return socketOn(c.machines[0], net.Dial, "tcp4", strings.NewReplacer(pairs...).Replace(address))
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.Dialer(dial), kgo.UnknownTopicRetries(-1),
+	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.Dialer(dial), kgo.SASL(c.logins...),
+		kgo.UnknownTopicRetries(-1),
 		kgo.MetadataMinAge(200*time.Millisecond), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	if err != nil {
 		c.t.Fatal(err)

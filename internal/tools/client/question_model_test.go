@@ -49,6 +49,9 @@ type model struct {
 
 	listeners map[int32][]metadata.Endpoint // in the registrations of the brokers; nil: one without security each
 
+	moreBrokers []int32  // they have no replicas and no server, and need listeners
+	fixedLog    [][]byte // if set, the result of batches, which is slow with hundreds of brokers
+
 	deniesSettings bool // the user may not describe the settings of a broker
 }
 
@@ -93,9 +96,12 @@ func (m *model) client(nodes network, bootstrap string) *Cluster {
 }
 
 func (m *model) batches() (batches [][]byte) {
+	if m.fixedLog != nil {
+		return m.fixedLog
+	}
 	topicID := uuid.UUID{1}
 	var records []record.Record
-	for _, id := range modelBrokers {
+	for _, id := range slices.Concat(modelBrokers, m.moreBrokers) {
 		b := metadata.Broker{ID: id, InControlledShutdown: id == m.shuttingDown,
 			Fenced: id == m.rolledBack, MigratingZooKeeper: slices.Contains(m.onZooKeeper, id),
 			Endpoints: []metadata.Endpoint{{Host: fmt.Sprint("b", id), Port: 1}}}
@@ -189,6 +195,11 @@ func (m *model) describeCluster(asked int32) kmsg.Response {
 		}
 		r.Brokers = append(r.Brokers, member)
 	}
+	if asked > 3 {
+		for _, id := range m.moreBrokers {
+			r.Brokers = append(r.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: id, Host: m.listeners[id][0].Host, Port: 1})
+		}
+	}
 	if m.unregistered && asked <= 3 {
 		r.Brokers = r.Brokers[1:]
 		r.ControllerID = -1
@@ -227,7 +238,7 @@ func (m *model) describeQuorum() kmsg.Response {
 			p.CurrentVoters[i].ReplicaDirectoryID = uuid.Nil
 		}
 	}
-	for _, id := range modelBrokers {
+	for _, id := range slices.Concat(modelBrokers, m.moreBrokers) {
 		observer := replica(id)
 		isCutOff := slices.Contains(m.stale, id) && !m.staleFetches
 		if isCutOff || id == m.rolledBack {

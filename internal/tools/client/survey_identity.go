@@ -67,6 +67,9 @@ func (s *surveyor) advertisers() advertisers {
 // of returns the brokers that have an address, in order.
 func (a advertisers) of(address string) []int32 { return a[normalAddress(address)] }
 
+// isUnique reports whether at most one broker has an address.
+func (a advertisers) isUnique(address string) bool { return len(a.of(address)) < 2 }
+
 // normalAddress returns one spelling for the addresses that are the same without a look at the DNS.
 func normalAddress(address string) string {
 	host, port, _ := net.SplitHostPort(strings.ToLower(address))

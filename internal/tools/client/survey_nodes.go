@@ -273,14 +273,14 @@ func (s *surveyor) addSettings(n *health.Node, r nodeReport) {
 	}
 }
 
-// fileMatters reports whether the verdict needs the settings of a node.
+// fileMatters reports whether the verdict needs the settings of a node. No verdict counts on one at a shared address.
 func (s *surveyor) fileMatters(n *health.Node) bool {
 	shared, _ := s.view.DefaultMinISR.Get()
 	own, ownKnown := n.DynamicMinISR.Get()
 	overridden := ownKnown && max(shared, own) != health.NotSet
 	needsMinISR := s.Stopping != nil && !overridden
-	isOutOfService := n.IsFenced() || n.AppliesMetadata.IsNo() || n.Copied != nil
-	return !isOutOfService && (needsMinISR || s.Upgrade)
+	isOutOfService := n.IsFenced() || n.AppliesMetadata.IsNo()
+	return !isOutOfService && n.Shared == nil && (needsMinISR || s.Upgrade)
 }
 
 // minISRFrom returns the min.insync.replicas that one source sets, or health.NotSet.

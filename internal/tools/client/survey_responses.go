@@ -46,6 +46,7 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 			}
 		case isReached, s.Stopping != nil:
 			n.Responds = evidence.Is(r.asBroker)
+		case n.Shared != nil: // one warning covers all brokers at that address
 		case n.Broker.IsYes() && n.Unfenced.IsYes(): // the cause may be this machine's network
 			s.unseen("this client does not reach broker %d, so it counts as up because it fetches", n.ID)
 		}

@@ -36,7 +36,7 @@ func TestBrokersRefuseTheLogin(t *testing.T) {
 		"other credentials":       {hosts: "b6", response: credentials, warning: all},
 		"another port is closed":  {hosts: "b6 closed", response: mechanism, waits: true, warning: all},
 		"the only port is closed": {hosts: "closed", waits: true, warning: "brokers 4,5 refuse"},
-		"a shared address":        {hosts: "b5", waits: true, warning: "broker 4 refuses"},
+		"a shared address":        {hosts: "b5", waits: true, no: atMostOne, warning: "broker 4 refuses"},
 		"a controller's address":  {hosts: "c3", waits: true, warning: "brokers 4,5 refuse"},
 		"a listener without SASL": {hosts: "b6", waits: true, warning: "brokers 4,5 refuse",
 			response: &kmsg.SASLHandshakeResponse{ErrorCode: kerr.IllegalSaslState.Code}},

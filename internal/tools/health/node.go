@@ -29,7 +29,7 @@ type Node struct {
 	BrokerListeners []string       // all addresses of its broker that the client has seen
 	UsableListeners []string       // those of them that have the security protocol of the client
 	BrokerProbes    []Probe        // of these addresses; only for CanUnregisterBroker
-	Copied          *CopiedAddress // set if these addresses are seen to lead to another broker
+	Shared          *SharedAddress // set if its clients reach another broker, or may do so
 
 	Ranges evidence.Value[[]features.Range]         // the feature levels that it supports
 	Newest evidence.Value[features.MetadataVersion] // its highest metadata.version, which may be unstable
@@ -100,6 +100,7 @@ func (v *View) state(n *Node) NodeState {
 //     at once, so the partitions show it.
 //   - Responds and AppliesMetadata, if the client cannot reach the broker, or has not asked it. The client asks no
 //     broker if the operator has given min.insync.replicas.
+//   - Whether it is the broker that responds at a shared address. See brokerFaults and uncheckedAddressObstacles.
 //   - AppliesMetadata of a broker that uses ZooKeeper. The controller sends it each change, and it reports no offset.
 func (v *View) outOfService(n *Node) string {
 	state := v.state(n)
@@ -114,8 +115,8 @@ func (v *View) outOfService(n *Node) string {
 		return "may be fenced"
 	case n.ShuttingDown.IsYes():
 		return "is shutting down"
-	case n.Copied != nil:
-		return n.Copied.describe()
+	case n.hasCopiedAddress():
+		return "has a copied address"
 	case n.Responds.IsNo():
 		return "does not respond"
 	case !v.Watch.IsCaughtUp(n.ID) || n.AppliesMetadata.IsNo(): // it would not learn of its election in time
@@ -124,13 +125,12 @@ func (v *View) outOfService(n *Node) string {
 	return ""
 }
 
-// absence is the sentence about a broker that is out of service. It has the way out if waiting does not help.
-func (v *View) absence(n *Node) string {
-	sentence := fmt.Sprintf("broker %d %s", n.ID, v.outOfService(n))
-	if n.Copied != nil {
-		sentence += " (" + fixCopiedAddress + ")"
+// absence is the sentence about a broker that is out of service. If a shared address is to blame, ofAddress makes it.
+func (v *View) absence(n *Node, ofAddress func(*SharedAddress) string) string {
+	if address := v.addressToBlame(n); address != nil {
+		return ofAddress(address)
 	}
-	return sentence
+	return fmt.Sprintf("broker %d %s", n.ID, v.outOfService(n))
 }
 
 // minISR returns the min.insync.replicas that a broker applies to topics without their own. As in Kafka, the broker's

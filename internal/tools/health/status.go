@@ -256,17 +256,20 @@ func (v *View) brokerFaults(r Requirements) (faults []string) {
 	}
 	var absent []string
 	inService := 0
+	counted := map[*SharedAddress]bool{} // the brokers at an unchecked address count as one
 	for _, n := range v.sortedNodes() {
 		if !n.storesTopics() {
 			continue
 		}
 		// A client that cannot see whether a broker is fenced cannot see the partitions either. That fault has the cause.
 		reportedWithPartitions := r.Partitions && n.Unfenced.IsUnknown() && v.Watch.IsUp(n.ID)
+		isCounted := n.Shared != nil && counted[n.Shared]
 		switch {
-		case v.outOfService(n) == "":
+		case v.outOfService(n) == "" && !isCounted:
 			inService++
+			counted[n.Shared] = true
 		case !reportedWithPartitions:
-			absent = append(absent, v.absence(n))
+			absent = append(absent, v.absence(n, (*SharedAddress).fault))
 		}
 	}
 	if inService < r.Brokers {
@@ -274,7 +277,7 @@ func (v *View) brokerFaults(r Requirements) (faults []string) {
 		faults = append(faults, v.unlistedObservers()...)
 	}
 	if inService < r.Brokers || r.Partitions {
-		faults = append(faults, absent...)
+		faults = append(faults, withoutRepeats(absent)...)
 	}
 	return faults
 }

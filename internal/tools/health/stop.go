@@ -76,9 +76,10 @@ func CanStop(v *View, r StopRequest) (*Stop, error) {
 		v.certificateObstacles(r.NodeID),
 		partitionObstacles,
 		v.staleBrokerObstacles(r.NodeID, stale),
+		v.uncheckedAddressObstacles(r.NodeID),
 	)
 	if len(obstacles) > 0 {
-		s.Reason = strings.Join(obstacles, "; ")
+		s.Reason = strings.Join(withoutRepeats(obstacles), "; ")
 		return s, nil
 	}
 
@@ -252,7 +253,7 @@ func (v *View) checkPartitions(r StopRequest, stale map[int32]*Tally) (obstacles
 	if len(obstacles) > 0 { // the absent brokers are the likely cause
 		for _, n := range absent {
 			if stale[n.ID] == nil { // staleBrokerObstacles describes the others
-				obstacles = append(obstacles, v.absence(n))
+				obstacles = append(obstacles, v.absence(n, (*SharedAddress).obstacle))
 			}
 		}
 		obstacles = append(obstacles, v.ownCopiedAddress(r.NodeID)...)
@@ -269,7 +270,7 @@ func (v *View) checkPartitions(r StopRequest, stale map[int32]*Tally) (obstacles
 	unavailable = slices.Concat(
 		effects.singleReplica.sentence("with one replica will be offline"+meanwhile),
 		effects.noSpareReplica.sentence("with no more replicas than min.insync.replicas will refuse acks=all"+meanwhile),
-		effects.cutOff.sentence("whose leader no client or follower reaches will be offline or refuse acks=all"+meanwhile),
+		effects.cutOff.sentence("whose leader has a copied address will be offline or refuse acks=all"+meanwhile),
 	)
 	return obstacles, unavailable
 }
@@ -282,13 +283,15 @@ func (v *View) checkPartitions(r StopRequest, stale map[int32]*Tally) (obstacles
 func (v *View) staleBrokerObstacles(stopping int32, shared map[int32]*Tally) (obstacles []string) {
 	isMutual := false
 	for _, id := range slices.Sorted(maps.Keys(shared)) {
-		fix := "stop or repair that broker"
-		if v.copiedAddress(id) != nil {
-			fix = fixCopiedAddress
+		n := v.Nodes[id]
+		obstacle := fmt.Sprintf("broker %d %s, but is not fenced and may lead %s: stop or repair that broker",
+			id, v.outOfService(n), shared[id].describe("partition"))
+		if address := v.addressToBlame(n); address != nil {
+			obstacle = address.obstacle()
 		}
-		obstacles = append(obstacles, fmt.Sprintf("broker %d %s, but is not fenced and may lead %s: %s",
-			id, v.outOfService(v.Nodes[id]), shared[id].describe("partition"), fix))
-		if v.sharedWithStaleBrokers(id)[stopping] != nil {
+		obstacles = append(obstacles, obstacle)
+		hasOwnWayOut := v.addressToBlame(n).isUnchecked()
+		if !hasOwnWayOut && v.sharedWithStaleBrokers(id)[stopping] != nil {
 			isMutual = true
 		}
 	}

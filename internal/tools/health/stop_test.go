@@ -25,6 +25,10 @@ func TestCanStop(t *testing.T) {
 		return p
 	}
 	unasked := func(v *View) { v.Node(6).File = unreadFile }
+	copyAddress := func(v *View) {
+		v.ThroughController = true
+		v.Node(4).Shared = &SharedAddress{Address: "b6:9092", Brokers: ids(4, 6), Copies: ids(4)}
+	}
 	unreadTopic := partition(brokers, ids(4, 5), NotSet)
 	unreadTopic.MinISR = evidence.Value[int]{}
 	unreadFullTopic := full
@@ -106,6 +110,10 @@ func TestCanStop(t *testing.T) {
 		"the stale broker leads a partition of others": {cluster: with(partition(ids(5, 6), ids(5, 6), 1), 5), id: 4},
 		"one of two stale brokers": {
 			cluster: with(partition(brokers, brokers, 1), 4, 5), id: 4, no: "neither can stop safely"},
+		"the restart repairs a copied address": {cluster: with(partition(brokers, ids(6, 5, 4), 2)), id: 4,
+			change: copyAddress},
+		"a copied address, and another replica is dead": {cluster: with(partition(brokers, ids(6, 5, 4), 2), 5), id: 4,
+			change: copyAddress, no: "below min.insync.replicas; broker 5 fetches no metadata"},
 		"a broker in shutdown is not elected": {cluster: with(partition(brokers, brokers, 1)), id: 4,
 			change: func(v *View) { v.Node(5).ShuttingDown = evidence.Yes() }},
 		"the dynamic default overrides the files": {cluster: with(partition(brokers, ids(4, 6), NotSet)), id: 4,
