@@ -2,7 +2,9 @@ package autoformat
 
 import (
 	"slices"
+	"strings"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/election"
 )
@@ -71,4 +73,21 @@ func (n *joiningNode) declareLost(missing []replica) election.Lost {
 		lost.AddReplica(n.Config.NodeID, r.topic, r.ID)
 	}
 	return lost
+}
+
+// fixLostReplicasFirst returns lines for a fix if the broker could lead replicas that it has lost, or else "". The
+// command that overrules the check of the voters also overrules the check of its replicas.
+func (n *joiningNode) fixLostReplicasFirst(view clusterView) string {
+	endangered := n.endangeredReplicas(view.image)
+	elect := ""
+	if n.rejoinsAfterLoss() && endangered != nil {
+		elect = "before this broker starts, give " + abbreviate(endangered) + " another leader, because it has lost " +
+			"these replicas: " + n.planCommand(view.image, endangered)
+	}
+	tiered := n.dirs.remoteSegmentsAtStake(view.image.ViewOf(n.Config.NodeID), endangered)
+	if n.namesSalvageFirst(view) { // a rebuild would cost the local records of a replica that lacks only its id
+		stakes := n.dirs.stakesWithoutTopicID()
+		tiered = slices.DeleteFunc(tiered, func(r replica) bool { return stakes[r.name()] != nothingAtStake })
+	}
+	return problem.Lines(elect, strings.TrimSuffix(remoteSegmentsAdvice(tiered), "\n"))
 }

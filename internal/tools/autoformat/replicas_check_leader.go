@@ -11,54 +11,6 @@ import (
 	"kstorage/internal/kraft/metadata"
 )
 
-// shown is how many partitions or callers a message names.
-const shown = 10
-
-// replica is a partition that the metadata assigns to this broker.
-type replica struct {
-	topic string
-	metadata.Partition
-}
-
-// name returns the name of the replica's directory.
-func (r replica) name() string { return fmt.Sprintf("%s-%d", r.topic, r.ID) }
-
-func (r replica) isOnlyOne() bool { return r.Replicas.Len() == 1 }
-
-// onlyReplicasAmong returns those replicas that may have records, and that no other broker has.
-func onlyReplicasAmong(replicas []replica) []replica {
-	return slices.DeleteFunc(slices.Clone(replicas), func(r replica) bool { return !r.isOnlyOne() || r.NeverLed() })
-}
-
-func replicasOf(view metadata.BrokerView) []replica { return replicasNotIn(view, nil) }
-
-// replicasNotIn returns the replicas of a broker whose names are not in kept.
-func replicasNotIn(view metadata.BrokerView, kept map[string]bool) (replicas []replica) {
-	for topic, p := range view.Replicas() {
-		if r := (replica{topic: topic, Partition: p}); !kept[r.name()] {
-			replicas = append(replicas, r)
-		}
-	}
-	return replicas
-}
-
-// missingReplicas is replicasNotIn for the whole image, which a joining broker has.
-func missingReplicas(image *metadata.Image, broker int32, kept map[string]bool) []replica {
-	return replicasNotIn(image.ViewOf(broker), kept)
-}
-
-func abbreviate(replicas []replica) string { return problem.Abbreviate(namesOf(replicas), shown) }
-
-// nameAll is for a message whose reader must act on each replica, and cannot count on a later run to name the others.
-func nameAll(replicas []replica) string { return problem.Abbreviate(namesOf(replicas), maxDeclared) }
-
-func namesOf(replicas []replica) (names []string) {
-	for _, r := range replicas {
-		names = append(names, r.name())
-	}
-	return names
-}
-
 // endangeredReplicas returns the lost replicas that the broker could lead. It would then make the other replicas
 // truncate their logs.
 func (n *joiningNode) endangeredReplicas(image *metadata.Image) (endangered []replica) {
@@ -119,27 +71,6 @@ func (n *joiningNode) judgeOldSession(view clusterView, endangered []replica) *p
 func isEligibleWithoutData(image *metadata.Image, broker int32, kept map[string]bool) bool {
 	isEligible := func(r replica) bool { return r.ELR.Contains(broker) }
 	return slices.ContainsFunc(missingReplicas(image, broker, kept), isEligible)
-}
-
-// warnOfOtherDisk warns if the cluster knows this broker with a disk that it does not have. The disk may only be
-// unmounted.
-func (n *node) warnOfOtherDisk(view metadata.BrokerView) {
-	id := n.Config.NodeID
-	if view.Registration() == nil {
-		return
-	}
-	lost := n.dirs.lostReplicas(view)
-	otherDisk := n.dirs.lacksUnexplainedDisk(view, lost)
-	lost = onlyReplicasAmong(lost)
-	switch {
-	case otherDisk && len(lost) > 0:
-		n.warn("the cluster knows broker %d with another disk, which had the only replica of %s. These partitions start "+
-			"empty. If that disk is not lost, mount it instead", id, abbreviate(lost))
-	case otherDisk:
-		n.warn("the cluster knows broker %d with another disk. If that disk is still in use, mount it instead", id)
-	case len(lost) > 0 && n.dirs.failedDisks() == 0 && !n.dirs.hasHeld(lost).IsNo():
-		n.warn("broker %d has lost the only replica of %s. These partitions start empty", id, abbreviate(lost))
-	}
 }
 
 // couldLead reports whether a broker could become the leader of a partition with other replicas before it has copied

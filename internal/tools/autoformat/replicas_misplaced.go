@@ -7,7 +7,6 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/internal/base/kafkaid"
-	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/metaprops"
@@ -83,18 +82,6 @@ func (d directories) fixMisplaced(view metadata.BrokerView) string {
 // listToMove quotes one or more paths for a shell. If they are too many, the next run prints the others.
 func listToMove(paths []string) string {
 	return shell.Program(paths[0], paths[1:min(len(paths), maxDeclared)]...).String()
-}
-
-// keepingPartitions completes a fix that may change metadata.log.dir. The node would then no longer see a directory
-// that only this setting names, and would take its partitions for lost.
-func (d directories) keepingPartitions(p *problem.Problem) *problem.Problem {
-	if len(d.contents[d.MetadataDir].unloaded) == 0 {
-		return p
-	}
-	extended := *p
-	extended.Fix = fmt.Sprintf("%[1]s has partitions: if it was in log.dirs at the last start, first put %[1]s back "+
-		"there\n%[2]s", d.MetadataDir, p.Fix)
-	return &extended
 }
 
 // warnOfLayout warns a broker that starts although replicas are not in the directories that the metadata has for them.
@@ -178,4 +165,25 @@ func (d directories) lostReplicas(view metadata.BrokerView) []replica {
 		found[r.name()] = true
 	}
 	return replicasNotIn(view, found)
+}
+
+// warnOfOtherDisk warns if the cluster knows this broker with a disk that it does not have. The disk may only be
+// unmounted.
+func (n *node) warnOfOtherDisk(view metadata.BrokerView) {
+	id := n.Config.NodeID
+	if view.Registration() == nil {
+		return
+	}
+	lost := n.dirs.lostReplicas(view)
+	otherDisk := n.dirs.lacksUnexplainedDisk(view, lost)
+	lost = onlyReplicasAmong(lost)
+	switch {
+	case otherDisk && len(lost) > 0:
+		n.warn("the cluster knows broker %d with another disk, which had the only replica of %s. These partitions start "+
+			"empty. If that disk is not lost, mount it instead", id, abbreviate(lost))
+	case otherDisk:
+		n.warn("the cluster knows broker %d with another disk. If that disk is still in use, mount it instead", id)
+	case len(lost) > 0 && n.dirs.failedDisks() == 0 && !n.dirs.hasHeld(lost).IsNo():
+		n.warn("broker %d has lost the only replica of %s. These partitions start empty", id, abbreviate(lost))
+	}
 }

@@ -4,13 +4,104 @@ import (
 	"errors"
 	"io/fs"
 
+	"github.com/google/uuid"
+
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
 )
+
+// ownLog is a broker's copy of the metadata. It ends where the broker has stopped, or earlier.
+type ownLog struct {
+	exists evidence.Fact
+	view   evidence.Value[metadata.BrokerView]
+	end    evidence.Value[int64] // the offset after its last record
+
+	startDirs []uuid.UUID // see metadata.BrokerOutline
+
+	skipped metadata.Skipped // what the view lacks
+	err     error            // why the log cannot be read; see storedlog.ReadBroker
+}
+
+// readBroker reads the log of a formatted broker. It also returns the directories, with the files of their partitions,
+// and without what the log shows to be stale.
+func readBroker(d directories, broker int32) (directories, ownLog) {
+	d = d.withPartitionFiles()
+	log := readOwnLog(d, broker, nil)
+	view, known := log.view.Get()
+	if !known {
+		return d, log
+	}
+	topics := d.topicsAtStake(view)
+	if len(topics) == 0 { // no replica lacks anything
+		return d, log
+	}
+	log = readOwnLog(d, broker, topics)
+	view, known = log.view.Get()
+	if !known || log.skipped.Partitions {
+		return d, log
+	}
+	d = d.withTopicIDsOf(d.emptyFollowers(view))
+	missing := replicasNotIn(view, d.partitions())
+	withoutTopicID := d.replicasWithoutTopicID(view)
+	if !d.hasHeld(missing).IsYes() && len(withoutTopicID) == 0 { // then it is not worth reading the whole log
+		return d, log
+	}
+	tenures, tooNew := storedlog.ReadTenures(disk.OS, d.MetadataDir, broker)
+	if tooNew { // before the newest snapshot, so the view has not noticed it
+		log.skipped.What = "a record of a topic or partition"
+		log.skipped.Replicas = true
+		log.skipped.Partitions = true
+		return d, log
+	}
+	d.ownTopicIDs = map[string]uuid.UUID{}
+	for _, r := range withoutTopicID {
+		d.ownTopicIDs[r.name()] = view.TopicID(r.topic)
+	}
+	return d.withoutStaleLines(missing, broker, tenures), log
+}
+
+// readOwnLog returns a view that knows whether these topics are tiered.
+func readOwnLog(d directories, broker int32, topics map[string]bool) ownLog {
+	log := ownLog{exists: d.contents[d.MetadataDir].hasLog()}
+	if log.exists.IsNo() {
+		log.view = evidence.Missing[metadata.BrokerView]("%s has no metadata log", d.MetadataDir)
+		return log
+	}
+	stored, err := storedlog.ReadBroker(disk.OS, d.MetadataDir, broker, topics)
+	if err != nil {
+		log.err = err
+		log.view = evidence.Missing[metadata.BrokerView]("%v", err)
+		return log
+	}
+	log.view = evidence.Of(stored.View)
+	log.end = evidence.Of(stored.EndOffset)
+	log.startDirs = stored.StartDirs
+	log.skipped = stored.Skipped
+	return log
+}
+
+// current returns the view if it has the newest registrations and partitions of the log.
+func (l ownLog) current() (metadata.BrokerView, bool) {
+	view, known := l.view.Get()
+	return view, known && !l.skipped.Registrations && !l.skipped.Partitions
+}
+
+func (l ownLog) hasRecords() evidence.Fact {
+	if l.exists.IsNo() {
+		return evidence.No()
+	}
+	end, known := l.end.Get()
+	if !known {
+		return evidence.Unknown("%s", l.view.Reason())
+	}
+	return evidence.Is(end > 0)
+}
 
 // hasLostRecords reports whether segments of the log are corrupt or gone. Kafka starts on such a log.
 func (l ownLog) hasLostRecords() bool {
@@ -48,20 +139,6 @@ func (n *formattedNode) fixCorruption(corruption *storedlog.Corruption) string {
 	return "the other files have all records, so delete this one: " + remove
 }
 
-// isOnlyVoter also asks the log, because a quorum may have outgrown the list of its first voter.
-func (n *formattedNode) isOnlyVoter() bool {
-	if len(n.peers()) > 0 {
-		return false
-	}
-	if voters, known := readVoters(n.dirs.MetadataDir).Get(); known {
-		return len(voters) == 1
-	}
-	// Once retention has deleted the last election, only the configuration has the voters of a static quorum.
-	listed := n.Config.QuorumVoters
-	isListedAlone := len(listed) == 1 && listed[0].NodeID == n.Config.NodeID
-	return isListedAlone && showsStaticQuorum(disk.Join(n.dirs.MetadataDir, checkpoint.MetadataDir))
-}
-
 // unreadable returns the error for something in the log directory dir that the system does not let the command read.
 func unreadable(what, dir string, err error) error {
 	p := &problem.Problem{
@@ -79,17 +156,4 @@ func unreadable(what, dir string, err error) error {
 		p.Fix = "run the command as the server's user. If this is that user, " + logdir.FixOwner(disk.OS, dir)
 	}
 	return p
-}
-
-// refuseForbidden refuses a broker whose user may not read the list of a data directory. Kafka would take the disk for
-// a failed one. The caller needs the list to judge a missing replica.
-func (d directories) refuseForbidden() error {
-	var errs []error
-	for _, dir := range d.usable() {
-		c := d.contents[dir.Path]
-		if c.forData && errors.Is(c.heldErr, fs.ErrPermission) {
-			errs = append(errs, unreadable("which partitions this broker has had", dir.Path, c.heldErr))
-		}
-	}
-	return errors.Join(errs...)
 }

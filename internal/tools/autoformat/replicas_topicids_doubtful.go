@@ -1,11 +1,8 @@
 package autoformat
 
 import (
-	"context"
 	"slices"
 
-	"kstorage/internal/base/evidence"
-	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -40,30 +37,6 @@ func (d directories) isLeftToKafka(r replica, view metadata.BrokerView, mayWait 
 	// A broker that has crashed still leads until its session expires. Only then does it show who takes over.
 	inOldSession := view.Registration() != nil && !view.Registration().Fenced
 	return inOldSession && mayWait
-}
-
-// askWhoLeads returns the image of the quorum's leader, if one responds now. It never waits for an election, because
-// the quorum may need nodes that have had the same accident.
-func (n *formattedNode) askWhoLeads(ctx context.Context) evidence.Value[*metadata.Image] {
-	unknown := func(reason string) evidence.Value[*metadata.Image] {
-		return evidence.Missing[*metadata.Image]("%s", reason)
-	}
-	connect, err := n.connector()
-	if err != nil {
-		return unknown(problem.All(err)[0].Error())
-	}
-	joining := &joiningNode{node: n.node, connect: connect}
-	cluster, obstacle := joining.readCluster(ctx)
-	if obstacle != nil { // one lost request must not pass for a quorum without a leader
-		cluster, obstacle = joining.readCluster(ctx)
-	}
-	switch {
-	case obstacle != nil:
-		return unknown(obstacle.Where)
-	case cluster.skipped.Replicas: // a replica that is left to Kafka would then keep the broker waiting
-		return unknown("this release of kstorage cannot read " + cluster.skipped.What)
-	}
-	return evidence.Of(cluster.image)
 }
 
 // doubtfulAmong returns those replicas for which mayLackRecords holds.
