@@ -20,7 +20,7 @@ func (d directories) checkLog(alone bool, marker string) error {
 	c := d.contents[own.Path]
 	hasLog := c.hasLog()
 	if hasLog.IsUnknown() {
-		return unreadable("the metadata log of this controller", own.Path, c.logErr)
+		return logdir.Unreadable("the metadata log of this controller", own.Path, c.logErr)
 	}
 	if hasLog.IsYes() || own.Properties.Version != metaprops.V1 {
 		return nil

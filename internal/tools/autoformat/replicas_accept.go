@@ -48,12 +48,12 @@ func (n *node) storeAcceptance() error {
 	if dirs.hasReplicas(log, n.Config.NodeID).IsYes() {
 		return nil
 	}
-	return n.store.write(acceptedName, fingerprint(dirs, log))
+	return n.store.Write(acceptedName, fingerprint(dirs, log))
 }
 
 // wasAccepted reports whether there is proof that the operator has accepted the present state.
 func (n *formattedNode) wasAccepted(log ownLog) bool {
-	stored, err := disk.OS.ReadFile(n.store.path(acceptedName))
+	stored, err := disk.OS.ReadFile(n.store.Path(acceptedName))
 	return err == nil && bytes.Equal(stored, fingerprint(n.dirs, log))
 }
 
@@ -61,7 +61,7 @@ func (n *formattedNode) dropAcceptance() error {
 	if n.DryRun {
 		return nil
 	}
-	return n.store.remove(acceptedName)
+	return n.store.Remove(acceptedName)
 }
 
 // fingerprint changes when the broker fetches a record, or when a directory or a partition comes or goes.
@@ -84,7 +84,7 @@ func (n *node) forgetCleanShutdown() error {
 	}
 	// A directory that has lost only its meta.properties still has the file.
 	for _, dir := range slices.Concat(n.dirs.usable(), n.dirs.In(metaprops.Empty)) {
-		if err := (store{dir.Path}).remove(logdir.CleanShutdownName); err != nil {
+		if err := logdir.Folder(dir.Path).Remove(logdir.CleanShutdownName); err != nil {
 			return err
 		}
 	}

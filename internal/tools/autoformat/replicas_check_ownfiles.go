@@ -8,6 +8,7 @@ import (
 
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
 )
 
@@ -88,11 +89,6 @@ func (d directories) hasReplicasOnSameDisks(missing []replica, broker int32) evi
 	return evidence.Is(held.IsNo())
 }
 
-// isGivenUp reports whether Kafka has renamed a partition that it no longer serves.
-func isGivenUp(name string) bool {
-	return strings.HasSuffix(name, "-delete") || strings.HasSuffix(name, "-stray")
-}
-
 // unknownPartitions returns the partitions in present that the view does not assign to the broker, sorted.
 func unknownPartitions(view metadata.BrokerView, present []string) []string {
 	assigned := map[string]bool{}
@@ -102,7 +98,7 @@ func unknownPartitions(view metadata.BrokerView, present []string) []string {
 	var unknown []string
 	for _, name := range present {
 		isCopy := strings.HasSuffix(name, "-future")
-		if !assigned[name] && !isGivenUp(name) && !isCopy {
+		if !assigned[name] && !logdir.IsGivenUp(name) && !isCopy {
 			unknown = append(unknown, name)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
 )
 
@@ -141,7 +142,7 @@ func (d directories) refuseForbidden() error {
 	for _, dir := range d.usable() {
 		c := d.contents[dir.Path]
 		if c.forData && errors.Is(c.heldErr, fs.ErrPermission) {
-			errs = append(errs, unreadable("which partitions this broker has had", dir.Path, c.heldErr))
+			errs = append(errs, logdir.Unreadable("which partitions this broker has had", dir.Path, c.heldErr))
 		}
 	}
 	return errors.Join(errs...)

@@ -2,7 +2,6 @@ package autoformat
 
 import (
 	"errors"
-	"io/fs"
 
 	"github.com/google/uuid"
 
@@ -116,7 +115,7 @@ func (n *formattedNode) refuseUnreadable(log ownLog) error {
 	}
 	corruption, isCorrupt := errors.AsType[*storedlog.Corruption](log.err)
 	if !isCorrupt {
-		return unreadable("the metadata log of this broker", n.dirs.MetadataDir, log.err)
+		return logdir.Unreadable("the metadata log of this broker", n.dirs.MetadataDir, log.err)
 	}
 	return &problem.Problem{
 		What:  "a file of the metadata log is corrupt, and Kafka would not start",
@@ -137,23 +136,4 @@ func (n *formattedNode) fixCorruption(corruption *storedlog.Corruption) string {
 			"Only while the other voters have a leader, run: " + remove + "\notherwise see docs/disaster-recovery.md"
 	}
 	return "the other files have all records, so delete this one: " + remove
-}
-
-// unreadable returns the error for something in the log directory dir that the system does not let the command read.
-func unreadable(what, dir string, err error) error {
-	p := &problem.Problem{
-		What:  "cannot read " + what,
-		Where: disk.Reason(err),
-		Fix:   "if the disk has failed, see docs/replace-a-disk.md",
-	}
-	if failed, ok := errors.AsType[*fs.PathError](err); ok {
-		p.Where = failed.Path + ": " + p.Where
-	}
-	if errors.Is(err, disk.ErrSpecial) {
-		p.Fix = "put back the file that Kafka has written there; if it is lost, see docs/replace-a-disk.md"
-	}
-	if errors.Is(err, fs.ErrPermission) {
-		p.Fix = "run the command as the server's user. If this is that user, " + logdir.FixOwner(disk.OS, dir)
-	}
-	return p
 }

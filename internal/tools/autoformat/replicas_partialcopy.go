@@ -9,6 +9,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/partitionlog"
 )
 
@@ -63,13 +64,13 @@ func readSegments(dir, partition string) ([]segmentFile, error) {
 	const what = "a partition that was copied"
 	log, err := partitionlog.List(disk.OS, disk.Join(dir, partition))
 	if err != nil {
-		return nil, unreadable(what, dir, err)
+		return nil, logdir.Unreadable(what, dir, err)
 	}
 	var segments []segmentFile
 	for _, segment := range log.Segments() {
 		sizeBytes, err := segment.SizeBytes()
 		if err != nil {
-			return nil, unreadable(what, dir, err)
+			return nil, logdir.Unreadable(what, dir, err)
 		}
 		segments = append(segments, segmentFile{segment.Name(partitionlog.RecordsSuffix), sizeBytes})
 	}

@@ -3,7 +3,6 @@ package autoformat
 import (
 	"maps"
 	"slices"
-	"sync"
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/evidence"
@@ -15,10 +14,6 @@ import (
 
 // This file looks into the partitions of a broker. After a reboot, each of them costs reads from its disk, and the
 // broker's start waits for them. So one pass serves all checks, and reads all log directories at once, as Kafka does.
-
-// readersPerDisk is how many partitions of one log directory are read at a time. A network volume is slow for each
-// request, but serves several at once.
-const readersPerDisk = 4
 
 // stake is what a partition would lose if Kafka started it empty, as it does without partition.metadata.
 type stake int
@@ -66,7 +61,7 @@ func (d directories) readPartitionsIn(dir metaprops.Dir) content {
 	if dir.State == metaprops.Failed { // Kafka loads none of them
 		return c
 	}
-	names := slices.DeleteFunc(slices.Clone(c.partitions), isGivenUp)
+	names := slices.DeleteFunc(slices.Clone(c.partitions), logdir.IsGivenUp)
 	held, _ := c.held.Get()
 	read := readAfterCleanShutdown
 	c.allClosed = has(c.entries, named(logdir.CleanShutdownName)).IsYes()
@@ -77,7 +72,7 @@ func (d directories) readPartitionsIn(dir metaprops.Dir) content {
 	c.withoutTopicID = map[string]unidentified{}
 	c.withoutSegment = map[string]bool{}
 	c.withoutEpochs = map[string]bool{}
-	for i, files := range readPartitions(dir.Path, names, read) {
+	for i, files := range partitionlog.ReadEach(dir.Path, names, read) {
 		// Operators delete a corrupt checkpoint, often together with other files. The segments then stand in for it.
 		isUnlisted := !held.Lists(names[i])
 		if files.withoutTopicID.atStake != nothingAtStake {
@@ -96,21 +91,6 @@ func (d directories) readPartitionsIn(dir metaprops.Dir) content {
 		}
 	}
 	return c
-}
-
-// readPartitions calls read for the paths of some partitions in a log directory, and keeps their order.
-func readPartitions[T any](dir string, names []string, read func(dir, partition string) T) []T {
-	files := make([]T, len(names))
-	var readers sync.WaitGroup
-	for first := range readersPerDisk {
-		readers.Go(func() {
-			for i := first; i < len(names); i += readersPerDisk {
-				files[i] = read(dir, disk.Join(dir, names[i]))
-			}
-		})
-	}
-	readers.Wait()
-	return files
 }
 
 // readAfterCleanShutdown needs the whole listing of a partition, because the repair is for its newest segment.

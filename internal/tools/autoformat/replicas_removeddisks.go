@@ -8,6 +8,7 @@ import (
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/storage/logdir"
 )
 
 // droppedName is the file in the metadata directory with the ids of the directories that the broker was allowed to
@@ -19,7 +20,7 @@ const droppedName = "auto-format.dropped"
 
 // readDropped leaves out what it cannot read, so that the broker waits in doubt.
 func readDropped(metadataDir string) (ids []uuid.UUID) {
-	text, _ := disk.OS.ReadFile(store{metadataDir}.path(droppedName))
+	text, _ := disk.OS.ReadFile(logdir.Folder(metadataDir).Path(droppedName))
 	for word := range strings.FieldsSeq(string(text)) {
 		if id, err := kafkaid.Parse(word); err == nil {
 			ids = append(ids, id)
@@ -54,11 +55,11 @@ func (n *formattedNode) storeDropped(log ownLog) error {
 		return nil
 	}
 	if len(ids) == 0 {
-		return n.store.remove(droppedName)
+		return n.store.Remove(droppedName)
 	}
 	var text []byte
 	for _, id := range ids {
 		text = append(text, kafkaid.String(id)+"\n"...)
 	}
-	return n.store.write(droppedName, text)
+	return n.store.Write(droppedName, text)
 }

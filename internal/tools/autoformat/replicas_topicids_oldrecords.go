@@ -27,7 +27,7 @@ func (d directories) withOldRecords(known []replica) directories {
 			return isOnlyReplica[name] || !d.hasLostTopicID(c, name)
 		})
 		c.withoutTopicID = maps.Clone(c.withoutTopicID)
-		for i, hasOldRecords := range readPartitions(dir.Path, names, readOldRecords) {
+		for i, hasOldRecords := range partitionlog.ReadEach(dir.Path, names, readOldRecords) {
 			left := c.withoutTopicID[names[i]]
 			left.hasOldRecords = hasOldRecords
 			c.withoutTopicID[names[i]] = left

@@ -96,8 +96,8 @@ func TestTopicIDsReadSeveralPartitionsAtATime(t *testing.T) {
 		b.write(idFileOfB, idFile(2))
 		want := map[string]int{}
 		for d, dir := range []string{"d1", "d2"} {
-			list := fmt.Sprintln("0\n", readersPerDisk)
-			for i := range readersPerDisk {
+			list := fmt.Sprintln("0\n", partitionlog.ReadersPerDisk)
+			for i := range partitionlog.ReadersPerDisk {
 				topic := fmt.Sprint(dir, "t", i)
 				partition := dir + "/" + topic + "-0"
 				b.assign(topic, b.ids[d], 1, 2)

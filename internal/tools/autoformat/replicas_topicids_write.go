@@ -145,17 +145,17 @@ func (n *node) writeTopicIDsIn(dir string, ids map[string]uuid.UUID) error {
 	}
 	defer release()
 	for _, name := range slices.Sorted(maps.Keys(ids)) {
-		partition := store{disk.Join(dir, name)}
-		file := partition.path(partitionlog.TopicIDName)
+		partition := logdir.Folder(disk.Join(dir, name))
+		file := partition.Path(partitionlog.TopicIDName)
 		if _, err := disk.OS.Stat(file); !errors.Is(err, fs.ErrNotExist) { // it has come back during a wait
 			continue
 		}
-		err := disk.OS.Access(partition.dir)
+		err := disk.OS.Access(string(partition))
 		if err == nil && !n.DryRun {
 			err = writeTopicID(file, ids[name])
 		}
 		if err != nil {
-			return partition.failedIn(dir, "write", partitionlog.TopicIDName, err)
+			return partition.FailedIn(dir, "write", partitionlog.TopicIDName, err)
 		}
 		n.gotTopicIDs = append(n.gotTopicIDs, name)
 	}
@@ -167,7 +167,7 @@ func (n *node) writeTopicIDsIn(dir string, ids map[string]uuid.UUID) error {
 // only ever replaces the file.
 func writeTopicID(file string, id uuid.UUID) error {
 	const readOnly = 0o444
-	temp := file + tempSuffix
+	temp := file + logdir.TempSuffix
 	err := disk.TempFor(disk.OS, temp, readOnly, disk.OwnerOf, func(w io.Writer) error {
 		_, err := w.Write(partitionlog.EncodeTopicID(id))
 		return err
