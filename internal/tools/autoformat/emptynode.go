@@ -39,7 +39,7 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 		}
 	}
 	proposed := state.Proposal != nil && !state.Formatted
-	oldClusterFile := n.dirs.oldClusterFile(proposed)
+	oldClusterFile := n.dirs.OldClusterFile(proposed)
 	mayHaveVoted := state.Formatted || oldClusterFile != ""
 	proposedAnother := n.required != "" && n.required != state.ClusterID()
 	if mayHaveVoted || proposedAnother {
@@ -130,11 +130,11 @@ func (d directories) refusePartitions() error {
 	for _, dir := range d.In(metaprops.Empty) {
 		// format.New does not format a directory that it cannot list, and says why.
 		c := d.contents[dir.Path]
-		if partitions := slices.Concat(c.partitions, c.unloaded); len(partitions) > 0 {
+		if partitions := slices.Concat(c.Partitions, c.Unloaded); len(partitions) > 0 {
 			return &problem.Problem{
 				What:  dir.Path + " has partitions, but no meta.properties that names their cluster",
 				Where: disk.Join(dir.Path, partitions[0]),
-				Fix:   storedlog.FixLostProperties(disk.OS, d.Ensemble, dir.Path, d.nodeID),
+				Fix:   storedlog.FixLostProperties(disk.OS, d.Ensemble, dir.Path, d.NodeID),
 			}
 		}
 	}

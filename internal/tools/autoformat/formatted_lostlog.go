@@ -13,21 +13,21 @@ import (
 // checkLog refuses a formatted controller whose metadata log was deleted. Kafka would vote without the records, or,
 // alone, bootstrap an empty cluster under the old id. marker is from logdir.MarkerEvidence.
 func (d directories) checkLog(alone bool, marker string) error {
-	if d.Verify(metaprops.Expect{NodeID: d.nodeID}) != nil {
+	if d.Verify(metaprops.Expect{NodeID: d.NodeID}) != nil {
 		return nil // format.New refuses a directory of another node, which may be in place of the one with the log
 	}
-	own := d.metadata()
+	own := d.Metadata()
 	c := d.contents[own.Path]
-	hasLog := c.hasLog()
+	hasLog := c.HasLog()
 	if hasLog.IsUnknown() {
-		return logdir.Unreadable("the metadata log of this controller", own.Path, c.logErr)
+		return logdir.Unreadable("the metadata log of this controller", own.Path, c.LogErr)
 	}
 	if hasLog.IsYes() || own.Properties.Version != metaprops.V1 {
 		return nil
 	}
 	// A controller that is formatted for Kafka before 4.4 has no log until its first start.
-	forOlderKafka := has(c.entries, named(checkpoint.BootstrapName)).IsYes() && !logdir.HasBootstrapCopy(disk.OS, own.Path)
-	onlyCopyLost := alone && d.hasTopicData()
+	forOlderKafka := c.Has(checkpoint.BootstrapName).IsYes() && !logdir.HasBootstrapCopy(disk.OS, own.Path)
+	onlyCopyLost := alone && d.HasTopicData()
 	if forOlderKafka && marker == "" && !onlyCopyLost {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (d directories) checkLog(alone bool, marker string) error {
 // keepingPartitions completes a fix that may change metadata.log.dir. The node would then no longer see a directory
 // that only this setting names, and would take its partitions for lost.
 func (d directories) keepingPartitions(p *problem.Problem) *problem.Problem {
-	if len(d.contents[d.MetadataDir].unloaded) == 0 {
+	if len(d.contents[d.MetadataDir].Unloaded) == 0 {
 		return p
 	}
 	extended := *p

@@ -83,7 +83,7 @@ func (n *node) forgetCleanShutdown() error {
 		return nil
 	}
 	// A directory that has lost only its meta.properties still has the file.
-	for _, dir := range slices.Concat(n.dirs.usable(), n.dirs.In(metaprops.Empty)) {
+	for _, dir := range slices.Concat(n.dirs.Usable(), n.dirs.In(metaprops.Empty)) {
 		if err := logdir.Folder(dir.Path).Remove(logdir.CleanShutdownName); err != nil {
 			return err
 		}

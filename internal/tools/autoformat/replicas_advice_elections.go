@@ -65,7 +65,7 @@ func (n *joiningNode) planCommand(image *metadata.Image, missing []replica) stri
 func (n *joiningNode) declareLost(missing []replica) election.Lost {
 	var lost election.Lost
 	keepsDisk := len(n.dirs.findSegmentLoss(missing).paths) > 0
-	if len(n.dirs.partitions()) == 0 && n.dirs.failedDisks() == 0 && !keepsDisk {
+	if len(n.dirs.partitions()) == 0 && n.dirs.FailedDisks() == 0 && !keepsDisk {
 		lost.AddBrokers(n.Config.NodeID)
 		return lost
 	}

@@ -16,7 +16,7 @@ import (
 // It leaves out a lost partition without another replica, for which waiting would save nothing, unless it is tiered or
 // a salvage.
 func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
-	if log.exists.IsNo() && d.brokerHasRun().IsNo() {
+	if log.exists.IsNo() && d.BrokerHasRun().IsNo() {
 		return evidence.Yes()
 	}
 	view, known := log.view.Get()
@@ -47,7 +47,7 @@ func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
 	for _, r := range missing { // a directory leaves the registration when it fails
 		knownIDs = append(knownIDs, r.Directory(broker))
 	}
-	diskChanged := len(d.In(metaprops.Empty)) > 0 || d.lacksDisk(knownIDs)
+	diskChanged := len(d.In(metaprops.Empty)) > 0 || d.LacksDisk(knownIDs)
 	if diskChanged && len(missing) > 0 {
 		return evidence.No()
 	}
@@ -59,7 +59,7 @@ func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
 	if diskChanged || logIsNew {
 		var present []string // also those that have lost files, for which the leader may know a way out
 		for _, c := range d.contents {
-			present = append(present, c.partitions...)
+			present = append(present, c.Partitions...)
 		}
 		if names := unknownPartitions(view, present); len(names) > 0 {
 			return evidence.Unknown("its metadata log does not know its partition %s", names[0])
@@ -74,7 +74,7 @@ func (d directories) hasReplicasOnSameDisks(missing []replica, broker int32) evi
 	for _, r := range missing {
 		id := r.Directory(broker)
 		switch {
-		case d.failedDisks() > 0 && !d.hasID(id): // Kafka keeps it offline
+		case d.FailedDisks() > 0 && !d.HasID(id): // Kafka keeps it offline
 		case id == metadata.LostDirectory:
 			return evidence.No()
 		default:

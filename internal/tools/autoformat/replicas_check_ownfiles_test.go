@@ -331,7 +331,7 @@ func TestCombinedNodeWithoutItsLog(t *testing.T) {
 		if p := n.judgeJoin(view); p != nil {
 			t.Errorf("an observer waits for %v", p)
 		}
-		own := uuid.UUID(n.dirs.metadata().Properties.DirectoryID)
+		own := uuid.UUID(n.dirs.Metadata().Properties.DirectoryID)
 		view.voterSet = []raft.Voter{{Key: raft.ReplicaKey{NodeID: 1, DirectoryID: own}}}
 		matches(t, fmt.Sprint(n.judgeJoin(view)), `voter 3 to catch up`)
 	})

@@ -30,7 +30,7 @@ func (n *formattedNode) checkCopiedDisks(view metadata.BrokerView) error {
 			p.Fix = fixAfterStrays + "\n" + p.Fix
 			listed = maxDeclared // in that repair, the operator moves each one away
 		}
-		unknown := unknownPartitions(view, n.dirs.contents[d.Path].partitions)
+		unknown := unknownPartitions(view, n.dirs.contents[d.Path].Partitions)
 		if len(unknown) == 0 {
 			n.warnOfDirectoryID(p)
 			continue

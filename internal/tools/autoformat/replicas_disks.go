@@ -1,68 +1,31 @@
 package autoformat
 
 import (
-	"io/fs"
 	"slices"
 	"time"
 
 	"github.com/google/uuid"
 
-	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/config"
-	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/partitionlog"
+	"kstorage/internal/tools/autoformat/inventory"
 	"kstorage/metaprops"
 )
 
-// directories is the log directories of a node, as they were when the run began. Its methods read no files.
+// directories adds to the inventory of a node what its offset checkpoints and the files of its partitions show.
 type directories struct {
-	metaprops.Ensemble
+	inventory.Directories
 	contents map[string]content // by path
-	nodeID   int32
 
 	ownTopicIDs map[string]uuid.UUID // by name: what the broker's own log has for replicas without partition.metadata
 	dropped     []uuid.UUID          // see droppedName
 }
 
-func readDirectories(conf *config.Config) directories {
-	d := directories{Ensemble: logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS), contents: map[string]content{}}
-	d.nodeID = conf.NodeID
-	d.dropped = readDropped(conf.MetadataLogDir)
-	for _, dir := range d.Dirs {
-		c := content{forData: slices.Contains(conf.LogDirs, dir.Path)}
-		c.entries, _ = list(dir.Path)
-		entries, _ := c.entries.Get()
-		partitions := logdir.PartitionsAmong(disk.OS, dir.Path, entries)
-		if c.forData {
-			c.partitions = partitions
-		} else {
-			c.unloaded = partitions
-		}
-		c.log, c.logErr = list(disk.Join(dir.Path, checkpoint.MetadataDir))
-		c.held, c.heldErr = partitionlog.ReadOffsetCheckpoint(disk.OS, disk.Join(dir.Path, partitionlog.HighWatermarksName))
-		c.recoveryPoints, _ = partitionlog.ReadOffsetCheckpoint(disk.OS, disk.Join(dir.Path, partitionlog.RecoveryPointsName))
-		c.strayed = readStrays(dir.Path, partitions)
-		c.restoreErasedLines()
-		c.hasStopped = readStop(dir, conf.IsController)
-		d.contents[dir.Path] = c
-	}
-	if conf.IsBroker && d.metadata().State != metaprops.Formatted { // readBroker does that for a formatted one
-		return d.withPartitionFiles()
-	}
-	return d
-}
-
-// content is what a log directory has. A directory that does not exist is known to have nothing.
+// content is the part of directories that is about one log directory.
 type content struct {
-	forData bool                          // it is one of log.dirs
-	entries evidence.Value[[]fs.DirEntry] // of the directory
-	log     evidence.Value[[]fs.DirEntry] // of its metadata log
-
-	// The partitions among entries, if those are known, sorted. Kafka loads them only from log.dirs.
-	partitions []string // if forData
-	unloaded   []string // otherwise; they count as no replica, and only show that a broker has run
+	inventory.Content
 
 	// Only withPartitionFiles sets these.
 	withoutTopicID map[string]unidentified // the partitions that lack partition.metadata, and have something to lose
@@ -71,19 +34,33 @@ type content struct {
 	allClosed      bool                    // it records a clean shutdown, and no partition needs a repair
 
 	held           evidence.Value[partitionlog.OffsetCheckpoint] // the high watermarks; see restoreErasedLines
+	heldErr        error                                         // why the disk has not returned held
 	recoveryPoints evidence.Value[partitionlog.OffsetCheckpoint]
 	strayed        map[string]time.Time // see readStrays
+}
 
-	hasStopped evidence.Fact // a broker has stopped or crashed since the directory was formatted
-
-	logErr, heldErr error // why the disk has not returned log or held
+func readDirectories(conf *config.Config) directories {
+	dirs := inventory.Read(conf)
+	d := directories{Directories: dirs, contents: map[string]content{}, dropped: readDropped(conf.MetadataLogDir)}
+	for _, dir := range d.Dirs {
+		c := content{Content: dirs.Of(dir.Path)}
+		c.held, c.heldErr = partitionlog.ReadOffsetCheckpoint(disk.OS, disk.Join(dir.Path, partitionlog.HighWatermarksName))
+		c.recoveryPoints, _ = partitionlog.ReadOffsetCheckpoint(disk.OS, disk.Join(dir.Path, partitionlog.RecoveryPointsName))
+		c.strayed = readStrays(dir.Path, slices.Concat(c.Partitions, c.Unloaded))
+		c.restoreErasedLines()
+		d.contents[dir.Path] = c
+	}
+	if conf.IsBroker && d.Metadata().State != metaprops.Formatted { // readBroker does that for a formatted one
+		return d.withPartitionFiles()
+	}
+	return d
 }
 
 // partitions returns the names of the partitions that log.dirs is known to have, and that Kafka would not start empty.
 func (d directories) partitions() map[string]bool {
 	kept := map[string]bool{}
 	for _, c := range d.contents {
-		for _, name := range c.partitions { // what cannot be seen does not count as kept
+		for _, name := range c.Partitions { // what cannot be seen does not count as kept
 			if !d.hasLostTopicID(c, name) && !d.hasLostSegments(c, name) {
 				kept[name] = true
 			}

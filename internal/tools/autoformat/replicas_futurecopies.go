@@ -21,7 +21,7 @@ func (f futureCopy) path() string { return disk.Join(f.dir, f.name) }
 func (d directories) futureCopies() map[string]futureCopy {
 	futures := map[string]futureCopy{}
 	for _, dir := range d.Dirs {
-		for _, name := range d.contents[dir.Path].partitions {
+		for _, name := range d.contents[dir.Path].Partitions {
 			if strings.HasSuffix(name, "-future") {
 				partition, _, _ := strings.CutLast(name, ".")
 				futures[partition] = futureCopy{dir.Path, name}
@@ -37,7 +37,7 @@ func (d directories) futureCopies() map[string]futureCopy {
 func (d directories) refuseBlockedFutures() error {
 	var blocked []string
 	for partition, future := range d.futureCopies() {
-		if d.contents[future.dir].hasPartition(partition) {
+		if d.contents[future.dir].HasPartition(partition) {
 			blocked = append(blocked, future.path())
 		}
 	}

@@ -23,7 +23,7 @@ func (n *joiningNode) giveUpReplicas(view clusterView) error {
 
 // dirsToSearch returns the log directories that may need a repair. A run that has not waited knows the others already.
 func (n *node) dirsToSearch() []string {
-	mayHaveWaited := n.rejoinsAfterLoss() || n.dirs.metadata().State != metaprops.Formatted
+	mayHaveWaited := n.rejoinsAfterLoss() || n.dirs.Metadata().State != metaprops.Formatted
 	if mayHaveWaited {
 		return n.Config.LogDirs
 	}

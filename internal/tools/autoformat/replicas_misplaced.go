@@ -18,13 +18,13 @@ import (
 // misplacedReplicas returns the replicas that log.dirs lacks, and that the metadata directory still has. Any other copy
 // there is a leftover. It may be outdated, and as the leader it would truncate the other replicas.
 func (d directories) misplacedReplicas(view metadata.BrokerView) []replica {
-	if len(d.contents[d.MetadataDir].unloaded) == 0 {
+	if len(d.contents[d.MetadataDir].Unloaded) == 0 {
 		return nil
 	}
-	id := d.metadataID()
+	id := d.MetadataID()
 	mayHaveBeenLoaded := isRegistered(view, id) || lacksDirectoryIDs(view)
 	return slices.DeleteFunc(replicasNotIn(view, d.partitions()), func(r replica) bool {
-		assigned := r.Directory(d.nodeID)
+		assigned := r.Directory(d.NodeID)
 		belongsThere := assigned == id
 		if kafkaid.Reserved(assigned) { // the broker has not reported a usable directory
 			belongsThere = mayHaveBeenLoaded && assigned != metadata.LostDirectory
@@ -41,7 +41,7 @@ func lacksDirectoryIDs(view metadata.BrokerView) bool {
 
 // hasUnloaded reports whether a directory for metadata alone has a copy of the replica.
 func (d directories) hasUnloaded(r replica) bool {
-	_, found := slices.BinarySearch(d.contents[d.MetadataDir].unloaded, r.name())
+	_, found := slices.BinarySearch(d.contents[d.MetadataDir].Unloaded, r.name())
 	return found
 }
 
@@ -98,7 +98,7 @@ func (n *node) warnOfLayout(view metadata.BrokerView) {
 	// An outdated copy looks like a right move or a new meta.properties, unless the node still has the old directory to
 	// compare it with.
 	unchecked := slices.DeleteFunc(slices.Clone(moved), func(r replica) bool {
-		return r.Directory(id) == n.dirs.metadataID()
+		return r.Directory(id) == n.dirs.MetadataID()
 	})
 	switch {
 	case len(unchecked) > 0: // a warning does not stop the boot, so Kafka may already run when this is read
@@ -120,13 +120,13 @@ func (n *node) warnOfLayout(view metadata.BrokerView) {
 // movedReplicas returns the replicas that log.dirs has, although their directory id has left it since the last start.
 func (d directories) movedReplicas(view metadata.BrokerView) []replica {
 	registration := view.Registration()
-	if registration == nil || !d.lacksDisk(registration.LogDirs) {
+	if registration == nil || !d.LacksDisk(registration.LogDirs) {
 		return nil
 	}
-	absent := slices.DeleteFunc(slices.Clone(registration.LogDirs), d.hasID)
+	absent := slices.DeleteFunc(slices.Clone(registration.LogDirs), d.HasID)
 	kept := d.partitions()
 	return slices.DeleteFunc(replicasOf(view), func(r replica) bool {
-		return !kept[r.name()] || !slices.Contains(absent, r.Directory(d.nodeID))
+		return !kept[r.name()] || !slices.Contains(absent, r.Directory(d.NodeID))
 	})
 }
 
@@ -138,24 +138,24 @@ func (d directories) lacksUnexplainedDisk(view metadata.BrokerView, lost []repli
 		return true
 	}
 	if lacksDirectoryIDs(view) { // only the lists of the other directories show that the empty one is not new
-		return len(d.dataDirs(metaprops.Empty)) > 0 && len(d.unlisted(lost)) > 0
+		return len(d.DataDirs(metaprops.Empty)) > 0 && len(d.unlisted(lost)) > 0
 	}
-	explained := map[uuid.UUID]bool{d.metadataID(): true}
+	explained := map[uuid.UUID]bool{d.MetadataID(): true}
 	for _, r := range moved {
-		explained[r.Directory(d.nodeID)] = true
+		explained[r.Directory(d.NodeID)] = true
 	}
 	for _, r := range lost {
-		delete(explained, r.Directory(d.nodeID))
+		delete(explained, r.Directory(d.NodeID))
 	}
 	had := slices.Clone(view.Registration().LogDirs)
 	// A directory that fails while Kafka runs leaves the registration, but its replicas keep its id. As long as log.dirs
 	// has a failed directory, Kafka keeps such replicas offline. Otherwise it starts them empty.
-	if d.failedDisks() == 0 {
+	if d.FailedDisks() == 0 {
 		for _, r := range lost {
-			had = append(had, r.Directory(d.nodeID))
+			had = append(had, r.Directory(d.NodeID))
 		}
 	}
-	return d.lacksDisk(slices.DeleteFunc(had, func(id uuid.UUID) bool { return explained[id] }))
+	return d.LacksDisk(slices.DeleteFunc(had, func(id uuid.UUID) bool { return explained[id] }))
 }
 
 // lostReplicas returns the replicas that the node has neither in log.dirs nor misplaced.
@@ -183,7 +183,7 @@ func (n *node) warnOfOtherDisk(view metadata.BrokerView) {
 			"empty. If that disk is not lost, mount it instead", id, abbreviate(lost))
 	case otherDisk:
 		n.warn("the cluster knows broker %d with another disk. If that disk is still in use, mount it instead", id)
-	case len(lost) > 0 && n.dirs.failedDisks() == 0 && !n.dirs.hasHeld(lost).IsNo():
+	case len(lost) > 0 && n.dirs.FailedDisks() == 0 && !n.dirs.hasHeld(lost).IsNo():
 		n.warn("broker %d has lost the only replica of %s. These partitions start empty", id, abbreviate(lost))
 	}
 }

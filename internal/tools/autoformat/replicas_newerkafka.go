@@ -52,11 +52,11 @@ func (d directories) hasChangedDisks(log ownLog) bool {
 	// A directory leaves the registration when it fails. After the next snapshot or start, only its replicas name it.
 	for _, r := range replicasNotIn(view, d.partitions()) {
 		isWorthAWait := hasOthers(r) || mayBeTiered(view, r)
-		if id := r.Directory(d.nodeID); isWorthAWait && !slices.Contains(d.dropped, id) {
+		if id := r.Directory(d.NodeID); isWorthAWait && !slices.Contains(d.dropped, id) {
 			ids = append(ids, id)
 		}
 	}
-	return d.lacksDisk(ids)
+	return d.LacksDisk(ids)
 }
 
 // hasListedPartitions judges a broker whose log does not show its replicas, by the lists in its data directories.
@@ -69,15 +69,15 @@ func (d directories) hasListedPartitions(view metadata.BrokerView) evidence.Fact
 	// A failed start leaves no disk with recovery points. It could hide the loss of a replica that was last assigned here.
 	doubted := map[string]bool{}
 	hasStarted := func(dir metaprops.Dir) bool { return !d.contents[dir.Path].mayHaveFailedToStart() }
-	if !slices.ContainsFunc(d.usable(), hasStarted) {
+	if !slices.ContainsFunc(d.Usable(), hasStarted) {
 		for _, r := range replicasOf(view) {
 			doubted[r.name()] = true
 		}
 	}
-	for _, dir := range d.usable() {
+	for _, dir := range d.Usable() {
 		c := d.contents[dir.Path]
 		held, known := c.held.Get()
-		if !c.forData {
+		if !c.ForData {
 			continue
 		}
 		if !known && slices.Contains(registered, uuid.UUID(dir.Properties.DirectoryID)) { // the broker has run on it
@@ -99,7 +99,9 @@ func (c content) hasGivenUp(partition string, isDoubted bool) bool {
 		return true
 	}
 	// A drained disk keeps its last list for ever, and no other trace of the deletions.
-	isDrained := !isDoubted && has(c.entries, func(e fs.DirEntry) bool { return held.Lists(e.Name()) }).IsNo()
+	entries, known := c.Entries.Get()
+	isListed := func(e fs.DirEntry) bool { return held.Lists(e.Name()) }
+	isDrained := !isDoubted && known && !slices.ContainsFunc(entries, isListed)
 	return c.hasUnlistedSince(partition) && (isDrained || !c.mayHaveFailedToStart())
 }
 

@@ -63,9 +63,9 @@ func (d directories) hasHeld(replicas []replica) evidence.Fact {
 	if len(replicas) == 0 {
 		return result
 	}
-	for _, dir := range d.usable() {
+	for _, dir := range d.Usable() {
 		c := d.contents[dir.Path]
-		if !c.forData {
+		if !c.ForData {
 			continue
 		}
 		held, known := c.held.Get()
@@ -117,9 +117,9 @@ func (c content) hasDeleted(partition string) bool {
 // renamedCopies returns the names under which the directory has replicas that the broker has given up.
 func (c content) renamedCopies(partition, suffix string) (copies []string) {
 	prefix := partition + "."
-	names := c.partitions
-	if !c.forData {
-		names = c.unloaded
+	names := c.Partitions
+	if !c.ForData {
+		names = c.Unloaded
 	}
 	first, _ := slices.BinarySearch(names, prefix)
 	for _, name := range names[first:] {
@@ -139,9 +139,9 @@ func (c content) renamedCopies(partition, suffix string) (copies []string) {
 // a failed one. The caller needs the list to judge a missing replica.
 func (d directories) refuseForbidden() error {
 	var errs []error
-	for _, dir := range d.usable() {
+	for _, dir := range d.Usable() {
 		c := d.contents[dir.Path]
-		if c.forData && errors.Is(c.heldErr, fs.ErrPermission) {
+		if c.ForData && errors.Is(c.heldErr, fs.ErrPermission) {
 			errs = append(errs, logdir.Unreadable("which partitions this broker has had", dir.Path, c.heldErr))
 		}
 	}

@@ -67,7 +67,7 @@ func readBroker(d directories, broker int32) (directories, ownLog) {
 
 // readOwnLog returns a view that knows whether these topics are tiered.
 func readOwnLog(d directories, broker int32, topics map[string]bool) ownLog {
-	log := ownLog{exists: d.contents[d.MetadataDir].hasLog()}
+	log := ownLog{exists: d.contents[d.MetadataDir].HasLog()}
 	if log.exists.IsNo() {
 		log.view = evidence.Missing[metadata.BrokerView]("%s has no metadata log", d.MetadataDir)
 		return log

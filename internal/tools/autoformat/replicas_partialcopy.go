@@ -18,16 +18,16 @@ import (
 //
 // It compares only before the first start with the new log.dirs. Afterwards, retention may shorten the right copy.
 func (d directories) refusePartialCopies(view metadata.BrokerView) error {
-	if len(d.contents[d.MetadataDir].unloaded) == 0 || !isRegistered(view, d.metadataID()) {
+	if len(d.contents[d.MetadataDir].Unloaded) == 0 || !isRegistered(view, d.MetadataID()) {
 		return nil
 	}
 	futures := d.futureCopies()
 	var copies, gaps []string
 	for _, r := range replicasOf(view) {
 		_, isMoving := futures[r.name()] // Kafka assigns the new directory shortly before it uses the copy there
-		usedLast := d.hasUnloaded(r) && (r.Directory(d.nodeID) == d.metadataID() || isMoving)
+		usedLast := d.hasUnloaded(r) && (r.Directory(d.NodeID) == d.MetadataID() || isMoving)
 		for _, dir := range d.Dirs {
-			if !usedLast || !d.contents[dir.Path].hasPartition(r.name()) {
+			if !usedLast || !d.contents[dir.Path].HasPartition(r.name()) {
 				continue
 			}
 			original, originalErr := readSegments(d.MetadataDir, r.name())

@@ -61,10 +61,10 @@ func (d directories) readPartitionsIn(dir metaprops.Dir) content {
 	if dir.State == metaprops.Failed { // Kafka loads none of them
 		return c
 	}
-	names := slices.DeleteFunc(slices.Clone(c.partitions), logdir.IsGivenUp)
+	names := slices.DeleteFunc(slices.Clone(c.Partitions), logdir.IsGivenUp)
 	held, _ := c.held.Get()
 	read := readAfterCleanShutdown
-	c.allClosed = has(c.entries, named(logdir.CleanShutdownName)).IsYes()
+	c.allClosed = c.Has(logdir.CleanShutdownName).IsYes()
 	if !c.allClosed {
 		read = readAfterCrash
 		names = slices.DeleteFunc(names, func(name string) bool { return !d.listsRecordsOf(name) && held.Lists(name) })

@@ -36,11 +36,11 @@ func (d directories) droppedAtStart(log ownLog) (ids []uuid.UUID) {
 		return nil
 	}
 	for _, p := range view.Replicas() { // a replica that has moved to another disk may still be reassigned later
-		id := p.Directory(d.nodeID)
-		if kafkaid.Reserved(id) || slices.Contains(ids, id) || d.hasID(id) {
+		id := p.Directory(d.NodeID)
+		if kafkaid.Reserved(id) || slices.Contains(ids, id) || d.HasID(id) {
 			continue
 		}
-		mayHaveOnlyFailed := d.failedDisks() > 0 && !slices.Contains(d.dropped, id)
+		mayHaveOnlyFailed := d.FailedDisks() > 0 && !slices.Contains(d.dropped, id)
 		if !mayHaveOnlyFailed {
 			ids = append(ids, id)
 		}

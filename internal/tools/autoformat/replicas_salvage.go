@@ -77,7 +77,7 @@ func (d directories) findRecordsElsewhere(view metadata.BrokerView, lost []repli
 	if len(unmounted) == 0 {
 		return nil
 	}
-	empty := d.dataDirs(metaprops.Empty)
+	empty := d.DataDirs(metaprops.Empty)
 	return &salvage{
 		verb: "lacks the disk with the only replicas of " + abbreviate(unmounted),
 		where: fmt.Sprintf("%s %s not formatted, and a missing disk has the only replica of %s",
@@ -163,7 +163,7 @@ func (n *joiningNode) withSalvageFirst(cluster clusterView, voters *problem.Prob
 // be a pod that loses them at each start, or a new machine after a disaster. And an operator who has taken a disk out
 // of log.dirs knows of the loss.
 func (d directories) onlyReplicasOfUnmountedDisk(view metadata.BrokerView, lost []replica) []replica {
-	isPartlyEmpty := len(d.dataDirs(metaprops.Empty)) > 0 && len(d.dataDirs(metaprops.Formatted)) > 0
+	isPartlyEmpty := len(d.DataDirs(metaprops.Empty)) > 0 && len(d.DataDirs(metaprops.Formatted)) > 0
 	if !isPartlyEmpty || view.Registration() == nil {
 		return nil
 	}

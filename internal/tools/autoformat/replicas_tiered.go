@@ -43,11 +43,11 @@ func (d directories) lostTieredPartitions(view metadata.BrokerView, lost []repli
 	if len(tiered) == 0 || d.hasLostRemoteMetadata(view, lost) {
 		return nil
 	}
-	lacksDisk := view.Registration() != nil && d.lacksDisk(view.Registration().LogDirs)
+	lacksDisk := view.Registration() != nil && d.LacksDisk(view.Registration().LogDirs)
 	// Kafka keeps the replicas of a failed disk offline, as long as log.dirs has that disk.
-	mayBeOffline := d.failedDisks() > 0 && !lacksDisk
+	mayBeOffline := d.FailedDisks() > 0 && !lacksDisk
 	return slices.DeleteFunc(tiered, func(r replica) bool {
-		isOffline := mayBeOffline && !d.hasID(r.Directory(d.nodeID))
+		isOffline := mayBeOffline && !d.HasID(r.Directory(d.NodeID))
 		return isOffline || !d.mayHaveHadRecords(r, lacksDisk)
 	})
 }
@@ -61,15 +61,15 @@ func (d directories) mayHaveHadRecords(r replica, lacksDisk bool) bool {
 	// After an rm -rf *-*, a directory no longer shows what it has held.
 	showsNothing := func(dir metaprops.Dir) bool {
 		c := d.contents[dir.Path]
-		return c.forData && c.held.IsUnknown()
+		return c.ForData && c.held.IsUnknown()
 	}
-	switch id := r.Directory(d.nodeID); {
+	switch id := r.Directory(d.NodeID); {
 	case id == metadata.UnassignedDirectory: // a broker reports the directory as soon as it has created the replica
 		return false
 	case id == uuid.Nil: // it is from below metadata.version 3.7-IV2, and may have been in any directory
 		return lacksDisk || slices.ContainsFunc(d.Dirs, showsNothing)
-	case d.hasID(id):
-		return slices.ContainsFunc(d.usable(), func(dir metaprops.Dir) bool {
+	case d.HasID(id):
+		return slices.ContainsFunc(d.Usable(), func(dir metaprops.Dir) bool {
 			return uuid.UUID(dir.Properties.DirectoryID) == id && showsNothing(dir)
 		})
 	}
@@ -85,7 +85,7 @@ func (d directories) hasLostRemoteMetadata(view metadata.BrokerView, lost []repl
 			count++
 		}
 	}
-	return count > 0 && count == view.RemoteMetadataPartitions() && d.failedDisks() == 0
+	return count > 0 && count == view.RemoteMetadataPartitions() && d.FailedDisks() == 0
 }
 
 // tieredSalvage takes the lostTieredPartitions, and the other only replicas whose disk may return.

@@ -46,7 +46,7 @@ func (d directories) replicasWithoutTopicID(view metadata.BrokerView) []replica 
 func (d directories) emptyFollowers(own metadata.BrokerView) []replica {
 	stakes := d.stakesWithoutTopicID()
 	return slices.DeleteFunc(d.replicasWithoutTopicID(own), func(r replica) bool {
-		return stakes[r.name()] == recordsAtStake || r.isTrustedOn(d.nodeID)
+		return stakes[r.name()] == recordsAtStake || r.isTrustedOn(d.NodeID)
 	})
 }
 
@@ -55,7 +55,7 @@ func (d directories) emptyFollowers(own metadata.BrokerView) []replica {
 // with a topic that was created while that broker was down.
 func (d directories) withKnownTopic(replicas []replica) []replica {
 	return slices.DeleteFunc(slices.Clone(replicas), func(r replica) bool {
-		return d.ownTopicIDs[r.name()] == uuid.Nil && !r.isTrustedOn(d.nodeID)
+		return d.ownTopicIDs[r.name()] == uuid.Nil && !r.isTrustedOn(d.NodeID)
 	})
 }
 

@@ -31,7 +31,7 @@ func (d directories) isLeftToKafka(r replica, view metadata.BrokerView, mayWait 
 	if r.Leader == metadata.NoLeader || !d.mayLackRecords(r) {
 		return false
 	}
-	if r.Leader != d.nodeID {
+	if r.Leader != d.NodeID {
 		return true
 	}
 	// A broker that has crashed still leads until its session expires. Only then does it show who takes over.

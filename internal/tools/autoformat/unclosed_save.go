@@ -188,7 +188,7 @@ func cannotSave(r repair, saved string, part savedBatches, err error) error {
 // warnOfSaved names the files of earlier runs, because a boot hides its warnings, and Kafka never deletes such a file.
 func (n *node) warnOfSaved() {
 	for _, dir := range n.dirs.Dirs {
-		entries, _ := n.dirs.contents[dir.Path].entries.Get()
+		entries, _ := n.dirs.contents[dir.Path].Entries.Get()
 		for _, entry := range entries {
 			if logdir.IsSavedName(entry.Name()) {
 				n.warn("%s has records that --auto has saved from a corrupt segment: %s, and then move or delete that file",
@@ -202,7 +202,7 @@ func (n *node) warnOfSaved() {
 // has nothing that is not elsewhere. It is harmless too, so a failure is no reason to stop the broker.
 func (n *node) removeUnfinishedSaves() {
 	for _, dir := range n.dirs.Dirs {
-		if n.DryRun || !has(n.dirs.contents[dir.Path].entries, named(savingName)).IsYes() {
+		if n.DryRun || !n.dirs.contents[dir.Path].Has(savingName).IsYes() {
 			continue
 		}
 		if release, err := disk.OS.LockDir(dir.Path); err == nil {

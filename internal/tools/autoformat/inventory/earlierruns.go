@@ -1,4 +1,4 @@
-package autoformat
+package inventory
 
 import (
 	"cmp"
@@ -44,20 +44,20 @@ func isNewerThanFormatting(dir metaprops.Dir, name string) evidence.Fact {
 // isOfBroker reports whether only a broker that has run leaves this entry.
 func isOfBroker(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), "-offset-checkpoint") }
 
-// oldClusterFile returns a path that an earlier cluster has left or may have left, or "". If the node has proposed a
+// OldClusterFile returns a path that an earlier cluster has left or may have left, or "". If the node has proposed a
 // cluster, bootstrap metadata is from its own interrupted run. format.New refuses a log that was in use.
-func (d directories) oldClusterFile(proposed bool) string {
+func (d Directories) OldClusterFile(proposed bool) string {
 	for _, dir := range d.Dirs {
 		if dir.State == metaprops.Formatted {
 			return dir.File()
 		}
 		c := d.contents[dir.Path]
-		entries, known := c.entries.Get()
+		entries, known := c.Entries.Get()
 		if !known {
 			return dir.Path
 		}
 		for _, e := range entries {
-			isLog := e.Name() == checkpoint.MetadataDir && !logdir.OnlyStarted(dir) && !c.hasLog().IsNo()
+			isLog := e.Name() == checkpoint.MetadataDir && !logdir.OnlyStarted(dir) && !c.HasLog().IsNo()
 			isMetadata := isLog || e.Name() == checkpoint.BootstrapName
 			leftByOldCluster := isMetadata && !proposed
 			leftByServer := e.Name() == logdir.MarkerName || isOfBroker(e)
@@ -69,31 +69,31 @@ func (d directories) oldClusterFile(proposed bool) string {
 	return ""
 }
 
-// hasRun finds out whether a server has been started on the directories. Kafka removes its lock file when it stops.
-func (d directories) hasRun() evidence.Fact {
+// HasRun finds out whether a server has been started on the directories. Kafka removes its lock file when it stops.
+func (d Directories) HasRun() evidence.Fact {
 	c := d.contents[d.MetadataDir]
-	if locked := has(c.entries, named(logdir.LockFile)); !locked.IsNo() {
+	if locked := has(c.Entries, named(logdir.LockFile)); !locked.IsNo() {
 		return locked
 	}
 	return has(c.log, named("quorum-state"))
 }
 
-// brokerHasRun looks for the files that a Kafka broker leaves in each of its data directories.
-func (d directories) brokerHasRun() evidence.Fact {
-	if d.hasTopicData() {
+// BrokerHasRun looks for the files that a Kafka broker leaves in each of its data directories.
+func (d Directories) BrokerHasRun() evidence.Fact {
+	if d.HasTopicData() {
 		return evidence.Yes()
 	}
 	result := evidence.Unknown("none of the data directories is formatted")
 	for _, dir := range d.Dirs {
 		c := d.contents[dir.Path]
-		traces := has(c.entries, isOfBroker)
+		traces := has(c.Entries, isOfBroker)
 		if !traces.IsNo() {
 			return traces
 		}
 		if !c.hasStopped.IsNo() {
 			return c.hasStopped
 		}
-		if c.forData && dir.State == metaprops.Formatted {
+		if c.ForData && dir.State == metaprops.Formatted {
 			result = evidence.No()
 		}
 	}
