@@ -9,6 +9,7 @@ import (
 	"kstorage/internal/base/parallel"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/partitionlog"
+	"kstorage/internal/tools/autoformat/unclosed"
 	"kstorage/metaprops"
 )
 
@@ -99,10 +100,7 @@ func readAfterCleanShutdown(dir, partition string) partitionFiles {
 		return partitionFiles{}
 	}
 	files, log := listPartition(partition)
-	// A healthy broker may have started meanwhile. It deletes the record of the shutdown before it opens an index.
-	if segment, isUnclosed := log.Unclosed(); isUnclosed && hasCleanShutdown(dir) {
-		files.unclosed = new(segment)
-	}
+	files.unclosed = unclosed.Segment(dir, log)
 	return files
 }
 
