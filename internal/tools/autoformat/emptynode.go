@@ -9,6 +9,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/autoformat/inventory"
 	"kstorage/internal/tools/rendezvous"
 	"kstorage/metaprops"
 )
@@ -26,7 +27,7 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 	}
 	n.required = n.requiredCluster()
 	if n.required == "" {
-		if err := n.dirs.refusePartitions(); err != nil {
+		if err := refusePartitions(n.dirs); err != nil {
 			return Result{}, err
 		}
 	}
@@ -67,9 +68,7 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 	if !n.bootstraps() && len(n.peers()) == 0 {
 		return Result{}, n.noPeersError()
 	}
-	if n.WriteTopicIDs {
-		n.dirs = n.dirs.withOldRecords(nil) // for writeLeadersTopicIDs
-	}
+	n.replicas.ReadOldRecords()
 	return runRendezvous(ctx, bootstrapping, settings, state, Result{})
 }
 
@@ -126,10 +125,10 @@ func (n *node) noPeersError() error {
 
 // refusePartitions refuses unformatted directories with topic data. The data may be of another cluster than the one
 // that responds, and the broker would then give it up.
-func (d directories) refusePartitions() error {
+func refusePartitions(d inventory.Directories) error {
 	for _, dir := range d.In(metaprops.Empty) {
 		// format.New does not format a directory that it cannot list, and says why.
-		c := d.contents[dir.Path]
+		c := d.Of(dir.Path)
 		if partitions := slices.Concat(c.Partitions, c.Unloaded); len(partitions) > 0 {
 			return &problem.Problem{
 				What:  dir.Path + " has partitions, but no meta.properties that names their cluster",

@@ -7,17 +7,18 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/storage/logdir"
+	"kstorage/internal/tools/autoformat/inventory"
 	"kstorage/metaprops"
 )
 
 // checkLog refuses a formatted controller whose metadata log was deleted. Kafka would vote without the records, or,
 // alone, bootstrap an empty cluster under the old id. marker is from logdir.MarkerEvidence.
-func (d directories) checkLog(alone bool, marker string) error {
+func checkLog(d inventory.Directories, alone bool, marker string) error {
 	if d.Verify(metaprops.Expect{NodeID: d.NodeID}) != nil {
 		return nil // format.New refuses a directory of another node, which may be in place of the one with the log
 	}
 	own := d.Metadata()
-	c := d.contents[own.Path]
+	c := d.Of(own.Path)
 	hasLog := c.HasLog()
 	if hasLog.IsUnknown() {
 		return logdir.Unreadable("the metadata log of this controller", own.Path, c.LogErr)
@@ -50,8 +51,8 @@ func (d directories) checkLog(alone bool, marker string) error {
 
 // keepingPartitions completes a fix that may change metadata.log.dir. The node would then no longer see a directory
 // that only this setting names, and would take its partitions for lost.
-func (d directories) keepingPartitions(p *problem.Problem) *problem.Problem {
-	if len(d.contents[d.MetadataDir].Unloaded) == 0 {
+func keepingPartitions(d inventory.Directories, p *problem.Problem) *problem.Problem {
+	if len(d.Of(d.MetadataDir).Unloaded) == 0 {
 		return p
 	}
 	extended := *p

@@ -2,11 +2,11 @@ package autoformat
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/remote"
@@ -18,7 +18,7 @@ import (
 // could lead none of them.
 func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 	if !n.Config.IsBroker {
-		n.warnOfLostBrokerRole()
+		n.replicas.WarnOfLostBrokerRole(func() shell.Target { return n.controllerAt(n.advertised()) })
 		return n.finishFormatted()
 	}
 	// A kstorage broker stores no topics. The guard only keeps it from formatting the disk of a Kafka broker.
@@ -26,69 +26,25 @@ func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 	if n.Kstorage && formatsNothing {
 		return n.finishFormatted()
 	}
-	var log ownLog
-	n.dirs, log = readBroker(n.dirs, n.Config.NodeID)
-	if err := n.refuseUnreadable(log); err != nil {
+	if err := n.replicas.CheckOwnFiles(ctx, n.isOnlyVoter, n.askWhoLeads); err != nil {
 		return Result{}, err
 	}
-	n.warnOfSkipped("the metadata log", log.skipped)
-	view, known := log.view.Get()
-	if known && !log.skipped.Replicas {
-		if err := n.checkCopiedDisks(view); err != nil {
-			return Result{}, err
-		}
-		if err := n.dirs.refusePartialCopies(view); err != nil {
-			return Result{}, err
-		}
-	}
-	if known {
-		if err := n.dirs.refuseStartWithoutEpochs(view); err != nil {
-			return Result{}, err
-		}
-	}
-	if err := n.dirs.refuseBlockedFutures(); err != nil {
-		return Result{}, err
-	}
-	if err := n.writeOwnTopicIDs(ctx, log); err != nil {
-		return Result{}, err
-	}
-	result, err := n.awaitReplicas(ctx, log)
+	result, err := n.awaitReplicas(ctx)
 	if err != nil {
 		return Result{}, err
 	}
-	return result, n.storeDropped(log)
+	return result, n.replicas.Remember()
 }
 
 // awaitReplicas lets a broker start if it has its replicas, or if the leader or the operator allows it to lack them.
-func (n *formattedNode) awaitReplicas(ctx context.Context, log ownLog) (Result, error) {
-	hasReplicas := n.dirs.hasReplicas(log, n.Config.NodeID)
-	if !hasReplicas.IsYes() && !n.AcceptLostReplicas && !n.wasAccepted(log) {
-		if err := n.dirs.refuseForbidden(); err != nil {
-			return Result{}, err
-		}
-		n.loss = newLoss(hasReplicas, n.dirs, log)
+func (n *formattedNode) awaitReplicas(ctx context.Context) (Result, error) {
+	if n.rejoinsAfterLoss() {
 		return n.askLeader(ctx)
 	}
-	view, known := log.current()
-	if known {
-		n.warnOfLayout(view)
-		n.warnOfOtherDisk(view)
-		n.warnOfMinimum(view)
+	if err := n.replicas.PrepareStart(n.warnOfMinimum); err != nil {
+		return Result{}, err
 	}
-	// A log without the broker's registration is newer than its last shutdown, and cannot show a lost replica.
-	logIsNew := known && view.Registration() == nil
-	if logIsNew || log.exists.IsNo() {
-		if err := n.forgetCleanShutdown(); err != nil {
-			return Result{}, err
-		}
-	}
-	if hasReplicas.IsYes() {
-		if err := n.dropAcceptance(); err != nil {
-			return Result{}, err
-		}
-		return n.finishFormatted()
-	}
-	return n.accept(newLoss(hasReplicas, n.dirs, log))
+	return n.finishFormatted()
 }
 
 // askWhoLeads returns the image of the quorum's leader, if one responds now. It never waits for an election, because
@@ -124,27 +80,24 @@ func (n *formattedNode) finishFormatted() (Result, error) {
 }
 
 func (n *formattedNode) askLeader(ctx context.Context) (Result, error) {
-	what := fmt.Sprintf("broker %d %s, and as their leader it would truncate the others", n.Config.NodeID, n.loss.verb())
-	if n.loss.salvage != nil { // these may have no other replica
-		what = fmt.Sprintf("broker %d %s, and would lead them with empty logs", n.Config.NodeID, n.loss.verb())
-	}
+	const listOthers = "if the cluster has other controllers, add them to controller.quorum.bootstrap.servers"
 	isNeeded := n.Config.IsController && n.quorumNeedsNode(readVoters(n.dirs.MetadataDir)).IsYes()
 	switch {
 	case isNeeded && !n.seesOtherLeader(ctx): // a recovery may have changed the voters since the node has stopped
 		return Result{}, &problem.Problem{
-			What:  what,
+			What:  n.replicas.Danger(),
 			Where: "the quorum cannot elect other leaders without this node",
-			Fix:   n.fixSalvageOr(n.fixLostData()),
+			Fix:   n.replicas.FixNoQuorum(""),
 		}
 	case len(n.peers()) == 0:
 		return Result{}, &problem.Problem{
-			What:  what,
+			What:  n.replicas.Danger(),
 			Where: "the node knows no other controller that could elect leaders",
-			Fix:   n.fixNoQuorum("if the cluster has other controllers, add them to controller.quorum.bootstrap.servers"),
+			Fix:   n.replicas.FixNoQuorum(listOthers),
 		}
 	}
 	if _, err := n.connector(); err != nil {
-		return Result{}, n.cannotAsk(err)
+		return Result{}, n.replicas.CannotAsk(err)
 	}
 	return n.meetControllers(ctx, rendezvous.State{}, Result{})
 }

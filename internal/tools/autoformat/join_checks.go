@@ -33,13 +33,13 @@ func (n *joiningNode) judgeJoin(view clusterView) *problem.Problem {
 	}
 	if n.votesWithoutLog(view) {
 		if p := n.judgeVoterList(view); p != nil {
-			return n.withSalvageFirst(view, p)
+			return n.replicas.WithSalvageFirst(n.forReplicas(view), p)
 		}
 	}
 	// On a formatted node, the command that accepts lost replicas skips the check of the voters too.
 	if n.rejoinsAfterLoss() && n.votesWithoutLog(view) {
 		if p := n.judgeOtherVoters(view); p != nil {
-			return n.withSalvageFirst(view, p)
+			return n.replicas.WithSalvageFirst(n.forReplicas(view), p)
 		}
 	}
 	if p := n.judgeBroker(view); p != nil {
@@ -70,14 +70,5 @@ func (n *joiningNode) judgeBroker(view clusterView) *problem.Problem {
 	if p := n.judgeMinInSync(view); p != nil {
 		return p
 	}
-	if n.AcceptLostReplicas {
-		return nil
-	}
-	if p := n.judgeSkipped(view); p != nil {
-		return p
-	}
-	if view.image.AwaitsZooKeeperMetadata() {
-		return &problem.Problem{What: fmt.Sprintf("the replicas of broker %d", n.Config.NodeID), Where: health.NotCopied()}
-	}
-	return n.judgeReplicas(view)
+	return n.replicas.Judge(n.forReplicas(view))
 }

@@ -72,7 +72,7 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 			if c.kept {
 				must(t, os.Mkdir(filepath.Join(conf.LogDirs[0], "orders-0"), 0o777))
 			}
-			n := &joiningNode{node: &node{Options: Options{Config: conf}, dirs: readDirectories(conf)}}
+			n := nodeOf(conf)
 			p := n.judgeReplicas(viewOf(image))
 			if (p != nil) != c.waits {
 				t.Fatalf("waits for %v", p)
@@ -125,7 +125,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		t.Fatal("the backup has no replicated partition")
 	}
 	for id := range firstReplicas {
-		if p := emptyBroker(id).judgeReplicas(viewOf(restored.Image)); p != nil {
+		if p := emptyBroker(t, id).judgeReplicas(viewOf(restored.Image)); p != nil {
 			t.Errorf("broker %d waits for %v", id, p)
 		}
 	}
@@ -145,7 +145,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		c.PartitionID = p.ID
 		edit(c)
 		must(t, restored.Image.Replay(c, restored.Image.Offset+1))
-		return emptyBroker(p.Replicas.At(0)).judgeReplicas(viewOf(restored.Image)) != nil
+		return emptyBroker(t, p.Replicas.At(0)).judgeReplicas(viewOf(restored.Image)) != nil
 	}
 	directories := p.Directories.IDs()
 	directories[1] = uuid.UUID{1}
@@ -159,9 +159,9 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 	}
 }
 
-func emptyBroker(id int32) *joiningNode {
-	conf := &config.Config{NodeID: id, ControllerListenerNames: []string{"C"}}
-	return &joiningNode{node: &node{Options: Options{Config: conf}}}
+func emptyBroker(t *testing.T, id int32) *joiningNode {
+	dir := t.TempDir()
+	return nodeOf(&config.Config{NodeID: id, LogDirs: []string{dir}, MetadataLogDir: dir})
 }
 
 // The advice to skip the guard must have all options that format needs on this node.

@@ -22,6 +22,8 @@ import (
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/partitionlog"
+	"kstorage/internal/tools/autoformat/inventory"
+	"kstorage/internal/tools/autoformat/lostreplicas"
 	"kstorage/internal/tools/health"
 )
 
@@ -42,7 +44,7 @@ type usedBroker struct {
 func newUsedBroker(t *testing.T, roles string) *usedBroker {
 	b := &usedBroker{machine: newMachine(t, roles, "log.dirs=$/d1,$/d2", "metadata.log.dir=$/m")}
 	b.format()
-	for _, dir := range readDirectories(b.options().Config).Dirs[:2] {
+	for _, dir := range inventory.Read(b.options().Config).Dirs[:2] {
 		b.ids = append(b.ids, uuid.UUID(dir.Properties.DirectoryID))
 	}
 	b.image = metadata.NewImage()
@@ -324,7 +326,7 @@ func TestCombinedNodeWithoutItsLog(t *testing.T) {
 		b.expect(b.options(), "error.*check that the disk is mounted\nwithout its metadata log.*disaster-recovery.md")
 
 		n := b.node()
-		n.loss = &loss{hasRecords: evidence.No()}
+		n.replicas.Loss = &lostreplicas.Loss{HasRecords: evidence.No()}
 		view := viewOf(b.image)
 		view.quorum = evidence.Of(&health.Quorum{})
 		view.behind = evidence.Of([]int32{3})

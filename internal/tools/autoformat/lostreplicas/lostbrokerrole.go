@@ -1,23 +1,24 @@
-package autoformat
+package lostreplicas
 
 import (
 	"slices"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/health"
 )
 
-// warnOfLostBrokerRole warns a formatted controller to which its log still assigns replicas. Kafka starts without a
-// word, and the replicas stay offline.
-func (n *formattedNode) warnOfLostBrokerRole() {
-	id := n.Config.NodeID
-	if !hasRegisteredBroker(n.dirs.MetadataDir, id) {
+// WarnOfLostBrokerRole warns a formatted controller to which its log still assigns replicas. Kafka starts without a
+// word, and the replicas stay offline. self returns the options with which a printed command reaches the node.
+func (g *Guard) WarnOfLostBrokerRole(self func() shell.Target) {
+	id := g.Config.NodeID
+	if !hasRegisteredBroker(g.dirs.MetadataDir, id) {
 		return
 	}
-	view, known := readOwnLog(n.dirs, id, nil).current()
+	view, known := readOwnLog(g.dirs, id, nil).current()
 	if !known {
 		return
 	}
@@ -25,9 +26,9 @@ func (n *formattedNode) warnOfLostBrokerRole() {
 	if len(replicas) == 0 {
 		return
 	}
-	n.warn("process.roles lacks broker, but node %d still has replicas, which stay offline: %s. Put the role back, and "+
+	g.Warn("process.roles lacks broker, but node %d still has replicas, which stay offline: %s. Put the role back, and "+
 		"reassign them to other brokers. Then remove the role, and run: %v",
-		id, abbreviate(replicas), health.BrokerOnlyCommand(n.controllerAt(n.advertised()), id))
+		id, abbreviate(replicas), health.BrokerOnlyCommand(self(), id))
 }
 
 // hasRegisteredBroker reports whether the log in a metadata directory has a registration of a broker. Unlike an image,

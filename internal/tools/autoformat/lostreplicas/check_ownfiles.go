@@ -1,4 +1,4 @@
-package autoformat
+package lostreplicas
 
 import (
 	"slices"
@@ -15,7 +15,7 @@ import (
 // hasReplicas finds out whether a formatted broker can start without creating an empty replica in place of a lost one.
 // It leaves out a lost partition without another replica, for which waiting would save nothing, unless it is tiered or
 // a salvage.
-func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
+func (d disks) hasReplicas(log ownLog, broker int32) evidence.Fact {
 	if log.exists.IsNo() && d.BrokerHasRun().IsNo() {
 		return evidence.Yes()
 	}
@@ -69,7 +69,7 @@ func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
 }
 
 // hasReplicasOnSameDisks judges the missing replicas of a broker whose directories are all still listed.
-func (d directories) hasReplicasOnSameDisks(missing []replica, broker int32) evidence.Fact {
+func (d disks) hasReplicasOnSameDisks(missing []replica, broker int32) evidence.Fact {
 	var online []replica
 	for _, r := range missing {
 		id := r.Directory(broker)

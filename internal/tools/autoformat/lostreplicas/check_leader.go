@@ -1,4 +1,4 @@
-package autoformat
+package lostreplicas
 
 import (
 	"fmt"
@@ -13,26 +13,26 @@ import (
 
 // endangeredReplicas returns the lost replicas that the broker could lead. It would then make the other replicas
 // truncate their logs.
-func (n *joiningNode) endangeredReplicas(image *metadata.Image) (endangered []replica) {
-	for _, r := range missingReplicas(image, n.Config.NodeID, n.dirs.partitions()) {
-		if n.isEndangered(image, r) {
+func (g *Guard) endangeredReplicas(image *metadata.Image) (endangered []replica) {
+	for _, r := range missingReplicas(image, g.Config.NodeID, g.dirs.partitions()) {
+		if g.isEndangered(image, r) {
 			endangered = append(endangered, r)
 		}
 	}
 	return endangered
 }
 
-func (n *joiningNode) isEndangered(image *metadata.Image, r replica) bool {
-	isUnclean := func() bool { return !electsUncleanly(image, r.topic, n.Config).IsNo() }
-	return couldLead(&r.Partition, n.Config.NodeID, isUnclean)
+func (g *Guard) isEndangered(image *metadata.Image, r replica) bool {
+	isUnclean := func() bool { return !electsUncleanly(image, r.topic, g.Config).IsNo() }
+	return couldLead(&r.Partition, g.Config.NodeID, isUnclean)
 }
 
 // judgeReplicas returns what a broker must wait for, or nil.
-func (n *joiningNode) judgeReplicas(view clusterView) *problem.Problem {
-	salvage := n.judgeSalvage(view.image)
-	endangered := n.endangeredReplicas(view.image)
-	oldSession := n.judgeOldSession(view, endangered)
-	waitsToWrite := oldSession != nil && n.WriteTopicIDs // the salvage could offer the option that this run already has
+func (g *Guard) judgeReplicas(view Cluster) *problem.Problem {
+	salvage := g.judgeSalvage(view.Image)
+	endangered := g.endangeredReplicas(view.Image)
+	oldSession := g.judgeOldSession(view, endangered)
+	waitsToWrite := oldSession != nil && g.WriteTopicIDs // the salvage could offer the option that this run already has
 	switch {
 	case salvage != nil && !waitsToWrite:
 		return salvage
@@ -43,21 +43,21 @@ func (n *joiningNode) judgeReplicas(view clusterView) *problem.Problem {
 	}
 	return &problem.Problem{
 		What: fmt.Sprintf("other leaders: the empty broker %d could lead partitions and truncate their other replicas",
-			n.Config.NodeID),
+			g.Config.NodeID),
 		Where: abbreviate(endangered),
-		Fix:   n.doubtAbout(view.image, endangered) + n.fixEndangered(view, endangered),
+		Fix:   g.doubtAbout(view.Image, endangered) + g.fixEndangered(view, endangered),
 	}
 }
 
 // judgeOldSession returns an obstacle if a broker with endangered replicas is not fenced yet.
-func (n *joiningNode) judgeOldSession(view clusterView, endangered []replica) *problem.Problem {
-	id := n.Config.NodeID
-	if b := view.image.Broker(id); endangered == nil || b == nil || b.Fenced {
+func (g *Guard) judgeOldSession(view Cluster, endangered []replica) *problem.Problem {
+	id := g.Config.NodeID
+	if b := view.Image.Broker(id); endangered == nil || b == nil || b.Fenced {
 		return nil
 	}
 	fix := "if that takes longer than broker.session.timeout.ms, check that the quorum commits: " +
-		n.controllerAt(view.leader).Kstorage("status").String()
-	if !view.idInUse.IsNo() {
+		view.Controller.Kstorage("status").String()
+	if !view.IDInUse.IsNo() {
 		fix += fmt.Sprintf("\nif it does, another broker has node.id %d", id)
 	}
 	return &problem.Problem{
@@ -107,10 +107,10 @@ func electsUncleanly(image *metadata.Image, topic string, conf *config.Config) e
 }
 
 // doubtAbout returns a line of advice if one of the replicas is endangered only by an unknown setting, or "".
-func (n *joiningNode) doubtAbout(image *metadata.Image, endangered []replica) string {
+func (g *Guard) doubtAbout(image *metadata.Image, endangered []replica) string {
 	for _, r := range endangered {
-		leadsCleanly := couldLead(&r.Partition, n.Config.NodeID, func() bool { return false })
-		if unclean := electsUncleanly(image, r.topic, n.Config); unclean.IsUnknown() && !leadsCleanly {
+		leadsCleanly := couldLead(&r.Partition, g.Config.NodeID, func() bool { return false })
+		if unclean := electsUncleanly(image, r.topic, g.Config); unclean.IsUnknown() && !leadsCleanly {
 			return "if unclean elections are off, write false in place of this unknown value: " + unclean.Reason() + "\n"
 		}
 	}

@@ -1,4 +1,4 @@
-package autoformat
+package lostreplicas
 
 import (
 	"maps"
@@ -21,9 +21,9 @@ const deleteDelay = time.Minute
 
 // withoutStaleLines returns the directories without those lines of the high watermarks that name a missing replica, but
 // are of an earlier one, which the broker has deleted itself.
-func (d directories) withoutStaleLines(
+func (d disks) withoutStaleLines(
 	missing []replica, broker int32, tenures map[storedlog.TopicPartition]storedlog.Tenure,
-) directories {
+) disks {
 	d.contents = maps.Clone(d.contents)
 	for _, dir := range d.Dirs {
 		c := d.contents[dir.Path]

@@ -1,4 +1,4 @@
-package autoformat
+package lostreplicas
 
 import (
 	"maps"
@@ -16,7 +16,7 @@ import (
 
 // withOldRecords returns the directories with hasOldRecords of the partitions that have lost their topic id. It leaves
 // out those of the known replicas that have no others, for which no verdict depends on it.
-func (d directories) withOldRecords(known []replica) directories {
+func (d disks) withOldRecords(known []replica) disks {
 	isOnlyReplica := map[string]bool{}
 	for _, r := range known {
 		isOnlyReplica[r.name()] = r.isOnlyOne()
@@ -56,4 +56,11 @@ func readOldRecords(_, partition string) evidence.Fact {
 		return evidence.No()
 	}
 	return log.IsContinuous()
+}
+
+// ReadOldRecords prepares CheckFiles on a node whose metadata directory is empty. It can take minutes.
+func (g *Guard) ReadOldRecords() {
+	if g.WriteTopicIDs {
+		g.dirs = g.dirs.withOldRecords(nil)
+	}
 }
