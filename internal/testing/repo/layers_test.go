@@ -1,9 +1,12 @@
 package repo
 
 import (
+	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -107,6 +110,76 @@ func TestLayers(t *testing.T) {
 			if to, ok := groupOf(all, pkg); !ok || !from.mayImport(to) {
 				t.Errorf("%s imports %s, which the picture in docs/design.md forbids", path, pkg)
 			}
+		}
+	}
+}
+
+// withoutNetwork are the packages of format --auto that only look at disks. A broker whose files are intact must start
+// while all controllers are down, so each request belongs in package autoformat, which knows when it may wait.
+var withoutNetwork = []string{
+	"internal/tools/autoformat/inventory",
+	"internal/tools/autoformat/lostreplicas",
+	"internal/tools/autoformat/mounts",
+	"internal/tools/autoformat/unclosed",
+}
+
+// reachesNetwork matches the names of the standard library and of franz-go that connect or listen. It leaves out
+// the lookups of package net, because package config has one for the name of this machine.
+var reachesNetwork = regexp.MustCompile(
+	`^(net\.(Dial|Listen)|tls\.(Dial|Listen)|syscall\.Socket$|(http|kgo|kadm)\.)`)
+
+// networkUse returns the first name in a file that reachesNetwork, or "".
+func networkUse(t *testing.T, path string) string {
+	t.Helper()
+	file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+	must(t, err)
+	for node := range ast.Preorder(file) {
+		if selector, ok := node.(*ast.SelectorExpr); ok {
+			if name := types.ExprString(selector); reachesNetwork.MatchString(name) {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// routeToNetwork returns a chain of imports that leads from a package to a networkUse, or "". It skips the packages in
+// seen, and adds those that it reads.
+func routeToNetwork(t *testing.T, pkg string, seen map[string]bool) string {
+	t.Helper()
+	if seen[pkg] {
+		return ""
+	}
+	seen[pkg] = true
+	paths, err := filepath.Glob(pkg + "/*.go")
+	must(t, err)
+	if len(paths) == 0 {
+		t.Fatalf("%s is no package", pkg)
+	}
+	for _, path := range slices.DeleteFunc(paths, func(path string) bool { return !isProductCode(path) }) {
+		if name := networkUse(t, path); name != "" {
+			return path + " uses " + name
+		}
+		for _, imported := range ownImports(t, path) {
+			if route := routeToNetwork(t, imported, seen); route != "" {
+				return path + " imports " + imported + "\n" + route
+			}
+		}
+	}
+	return ""
+}
+
+// TestLayersWithoutNetwork checks that these packages cannot open a connection, not even through another package.
+func TestLayersWithoutNetwork(t *testing.T) {
+	inRoot(t)
+	for _, pkg := range withoutNetwork {
+		if route := routeToNetwork(t, pkg, map[string]bool{}); route != "" {
+			t.Errorf("%s must open no connections, but:\n%s", pkg, route)
+		}
+	}
+	for _, pkg := range []string{"internal/tools/autoformat", "internal/tools/remote", "internal/kraft/wire"} {
+		if routeToNetwork(t, pkg, map[string]bool{}) == "" {
+			t.Errorf("the test does not see that %s opens connections", pkg)
 		}
 	}
 }
