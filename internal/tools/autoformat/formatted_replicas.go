@@ -9,6 +9,7 @@ import (
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/tools/autoformat/lostreplicas"
 	"kstorage/internal/tools/remote"
 	"kstorage/internal/tools/rendezvous"
 	"kstorage/metaprops"
@@ -18,7 +19,8 @@ import (
 // could lead none of them.
 func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 	if !n.Config.IsBroker {
-		n.replicas.WarnOfLostBrokerRole(func() shell.Target { return n.controllerAt(n.advertised()) })
+		self := func() shell.Target { return n.controllerAt(n.advertised()) }
+		lostreplicas.WarnOfLostBrokerRole(n.dirs, self, n.warn)
 		return n.finishFormatted()
 	}
 	// A kstorage broker stores no topics. The guard only keeps it from formatting the disk of a Kafka broker.
@@ -26,7 +28,12 @@ func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 	if n.Kstorage && formatsNothing {
 		return n.finishFormatted()
 	}
-	if err := n.replicas.CheckOwnFiles(ctx, n.isOnlyVoter, n.askWhoLeads); err != nil {
+	err := n.replicas.CheckOwnFiles(ctx, lostreplicas.Callbacks{
+		IsOnlyVoter:   n.isOnlyVoter,
+		AskWhoLeads:   n.askWhoLeads,
+		WarnOfMinimum: n.warnOfMinimum,
+	})
+	if err != nil {
 		return Result{}, err
 	}
 	result, err := n.awaitReplicas(ctx)
@@ -40,9 +47,6 @@ func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 func (n *formattedNode) awaitReplicas(ctx context.Context) (Result, error) {
 	if n.rejoinsAfterLoss() {
 		return n.askLeader(ctx)
-	}
-	if err := n.replicas.PrepareStart(n.warnOfMinimum); err != nil {
-		return Result{}, err
 	}
 	return n.finishFormatted()
 }
@@ -85,19 +89,19 @@ func (n *formattedNode) askLeader(ctx context.Context) (Result, error) {
 	switch {
 	case isNeeded && !n.seesOtherLeader(ctx): // a recovery may have changed the voters since the node has stopped
 		return Result{}, &problem.Problem{
-			What:  n.replicas.Danger(),
+			What:  n.replicas.Loss.Danger(),
 			Where: "the quorum cannot elect other leaders without this node",
-			Fix:   n.replicas.FixNoQuorum(""),
+			Fix:   n.replicas.Loss.FixNoQuorum(""),
 		}
 	case len(n.peers()) == 0:
 		return Result{}, &problem.Problem{
-			What:  n.replicas.Danger(),
+			What:  n.replicas.Loss.Danger(),
 			Where: "the node knows no other controller that could elect leaders",
-			Fix:   n.replicas.FixNoQuorum(listOthers),
+			Fix:   n.replicas.Loss.FixNoQuorum(listOthers),
 		}
 	}
 	if _, err := n.connector(); err != nil {
-		return Result{}, n.replicas.CannotAsk(err)
+		return Result{}, n.replicas.Loss.CannotAsk(err)
 	}
 	return n.meetControllers(ctx, rendezvous.State{}, Result{})
 }

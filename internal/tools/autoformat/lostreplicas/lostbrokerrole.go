@@ -8,17 +8,18 @@ import (
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/autoformat/inventory"
 	"kstorage/internal/tools/health"
 )
 
 // WarnOfLostBrokerRole warns a formatted controller to which its log still assigns replicas. Kafka starts without a
 // word, and the replicas stay offline. self returns the options with which a printed command reaches the node.
-func (g *Guard) WarnOfLostBrokerRole(self func() shell.Target) {
-	id := g.Config.NodeID
-	if !hasRegisteredBroker(g.dirs.MetadataDir, id) {
+func WarnOfLostBrokerRole(dirs inventory.Directories, self func() shell.Target, warn func(format string, args ...any)) {
+	id := dirs.NodeID
+	if !hasRegisteredBroker(dirs.MetadataDir, id) {
 		return
 	}
-	view, known := readOwnLog(g.dirs, id, nil).current()
+	view, known := readOwnLog(dirs, id, nil).current()
 	if !known {
 		return
 	}
@@ -26,7 +27,7 @@ func (g *Guard) WarnOfLostBrokerRole(self func() shell.Target) {
 	if len(replicas) == 0 {
 		return
 	}
-	g.Warn("process.roles lacks broker, but node %d still has replicas, which stay offline: %s. Put the role back, and "+
+	warn("process.roles lacks broker, but node %d still has replicas, which stay offline: %s. Put the role back, and "+
 		"reassign them to other brokers. Then remove the role, and run: %v",
 		id, abbreviate(replicas), health.BrokerOnlyCommand(self(), id))
 }
