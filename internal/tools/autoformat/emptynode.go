@@ -68,7 +68,7 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 	if !n.bootstraps() && len(n.peers()) == 0 {
 		return Result{}, n.noPeersError()
 	}
-	n.replicas.ReadOldRecords()
+	n.replicas.PrepareTopicIDs()
 	return runRendezvous(ctx, bootstrapping, settings, state, Result{})
 }
 
@@ -128,7 +128,7 @@ func (n *node) noPeersError() error {
 func refusePartitions(d inventory.Directories) error {
 	for _, dir := range d.In(metaprops.Empty) {
 		// format.New does not format a directory that it cannot list, and says why.
-		c := d.Of(dir.Path)
+		c := d.ContentOf(dir.Path)
 		if partitions := slices.Concat(c.Partitions, c.Unloaded); len(partitions) > 0 {
 			return &problem.Problem{
 				What:  dir.Path + " has partitions, but no meta.properties that names their cluster",

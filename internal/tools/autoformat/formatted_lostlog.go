@@ -18,7 +18,7 @@ func checkLog(d inventory.Directories, alone bool, marker string) error {
 		return nil // format.New refuses a directory of another node, which may be in place of the one with the log
 	}
 	own := d.Metadata()
-	c := d.Of(own.Path)
+	c := d.ContentOf(own.Path)
 	hasLog := c.HasLog()
 	if hasLog.IsUnknown() {
 		return logdir.Unreadable("the metadata log of this controller", own.Path, c.LogErr)
@@ -52,7 +52,7 @@ func checkLog(d inventory.Directories, alone bool, marker string) error {
 // keepingPartitions completes a fix that may change metadata.log.dir. The node would then no longer see a directory
 // that only this setting names, and would take its partitions for lost.
 func keepingPartitions(d inventory.Directories, p *problem.Problem) *problem.Problem {
-	if len(d.Of(d.MetadataDir).Unloaded) == 0 {
+	if len(d.ContentOf(d.MetadataDir).Unloaded) == 0 {
 		return p
 	}
 	extended := *p

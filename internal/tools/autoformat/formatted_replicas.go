@@ -40,7 +40,7 @@ func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	return result, n.replicas.Remember()
+	return result, n.replicas.SaveForNextRun()
 }
 
 // awaitReplicas lets a broker start if it has its replicas, or if the leader or the operator allows it to lack them.
@@ -89,19 +89,19 @@ func (n *formattedNode) askLeader(ctx context.Context) (Result, error) {
 	switch {
 	case isNeeded && !n.seesOtherLeader(ctx): // a recovery may have changed the voters since the node has stopped
 		return Result{}, &problem.Problem{
-			What:  n.replicas.Loss.Danger(),
+			What:  n.replicas.Loss.WhyStartIsUnsafe(),
 			Where: "the quorum cannot elect other leaders without this node",
-			Fix:   n.replicas.Loss.FixNoQuorum(""),
+			Fix:   n.replicas.Loss.AdviceWithoutLeader(""),
 		}
 	case len(n.peers()) == 0:
 		return Result{}, &problem.Problem{
-			What:  n.replicas.Loss.Danger(),
+			What:  n.replicas.Loss.WhyStartIsUnsafe(),
 			Where: "the node knows no other controller that could elect leaders",
-			Fix:   n.replicas.Loss.FixNoQuorum(listOthers),
+			Fix:   n.replicas.Loss.AdviceWithoutLeader(listOthers),
 		}
 	}
 	if _, err := n.connector(); err != nil {
-		return Result{}, n.replicas.Loss.CannotAsk(err)
+		return Result{}, n.replicas.Loss.UnusableSettingsError(err)
 	}
 	return n.meetControllers(ctx, rendezvous.State{}, Result{})
 }

@@ -33,13 +33,13 @@ func (n *joiningNode) judgeJoin(view clusterView) *problem.Problem {
 	}
 	if n.votesWithoutLog(view) {
 		if p := n.judgeVoterList(view); p != nil {
-			return n.replicas.WithSalvageFirst(n.forReplicas(view), p)
+			return n.replicas.AddRecoverableReplicas(n.clusterForGuard(view), p)
 		}
 	}
 	// On a formatted node, the command that accepts lost replicas skips the check of the voters too.
 	if n.rejoinsAfterLoss() && n.votesWithoutLog(view) {
 		if p := n.judgeOtherVoters(view); p != nil {
-			return n.replicas.WithSalvageFirst(n.forReplicas(view), p)
+			return n.replicas.AddRecoverableReplicas(n.clusterForGuard(view), p)
 		}
 	}
 	if p := n.judgeBroker(view); p != nil {
@@ -70,5 +70,5 @@ func (n *joiningNode) judgeBroker(view clusterView) *problem.Problem {
 	if p := n.judgeMinInSync(view); p != nil {
 		return p
 	}
-	return n.replicas.Judge(n.forReplicas(view))
+	return n.replicas.ReasonToWait(n.clusterForGuard(view))
 }

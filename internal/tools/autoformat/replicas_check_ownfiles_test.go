@@ -326,7 +326,7 @@ func TestCombinedNodeWithoutItsLog(t *testing.T) {
 		b.expect(b.options(), "error.*check that the disk is mounted\nwithout its metadata log.*disaster-recovery.md")
 
 		n := b.node()
-		n.replicas.Loss = &lostreplicas.Loss{HasRecords: evidence.No()}
+		n.replicas.Loss = &lostreplicas.Loss{HasMetadataRecords: evidence.No()}
 		view := viewOf(b.image)
 		view.quorum = evidence.Of(&health.Quorum{})
 		view.behind = evidence.Of([]int32{3})

@@ -44,8 +44,10 @@ func isNewerThanFormatting(dir metaprops.Dir, name string) evidence.Fact {
 // isOfBroker reports whether only a broker that has run leaves this entry.
 func isOfBroker(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), "-offset-checkpoint") }
 
-// OldClusterFile returns a path that an earlier cluster has left or may have left, or "". If the node has proposed a
-// cluster, bootstrap metadata is from its own interrupted run. format.New refuses a log that was in use.
+// OldClusterFile returns the path of a file which shows that the node has been part of a cluster, or of a directory
+// that cannot be listed. It returns "" if there is none. proposed says that an interrupted --auto has proposed a new
+// cluster on this node. Bootstrap metadata is then from that run, and is ignored. format.New refuses a log that was in
+// use.
 func (d Directories) OldClusterFile(proposed bool) string {
 	for _, dir := range d.Dirs {
 		if dir.State == metaprops.Formatted {
@@ -69,7 +71,8 @@ func (d Directories) OldClusterFile(proposed bool) string {
 	return ""
 }
 
-// HasRun finds out whether a server has been started on the directories. Kafka removes its lock file when it stops.
+// HasRun finds out whether a server has been started on the metadata directory. A server leaves its lock file while it
+// runs and after a crash, and quorum-state for good.
 func (d Directories) HasRun() evidence.Fact {
 	c := d.contents[d.MetadataDir]
 	if locked := has(c.Entries, named(logdir.LockFile)); !locked.IsNo() {
@@ -78,7 +81,9 @@ func (d Directories) HasRun() evidence.Fact {
 	return has(c.log, named("quorum-state"))
 }
 
-// BrokerHasRun looks for the files that a Kafka broker leaves in each of its data directories.
+// BrokerHasRun finds out whether a Kafka broker has run on the directories: whether one has a partition, an offset
+// checkpoint, or the trace of a shutdown or a crash. Without any of these, the result is no only if a directory of
+// log.dirs is formatted.
 func (d Directories) BrokerHasRun() evidence.Fact {
 	if d.HasTopicData() {
 		return evidence.Yes()

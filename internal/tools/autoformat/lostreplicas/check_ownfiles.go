@@ -98,7 +98,7 @@ func unknownPartitions(view metadata.BrokerView, present []string) []string {
 	var unknown []string
 	for _, name := range present {
 		isCopy := strings.HasSuffix(name, "-future")
-		if !assigned[name] && !logdir.IsGivenUp(name) && !isCopy {
+		if !assigned[name] && !logdir.IsDeletedOrStray(name) && !isCopy {
 			unknown = append(unknown, name)
 		}
 	}

@@ -12,8 +12,9 @@ import (
 	"kstorage/internal/tools/health"
 )
 
-// WarnOfLostBrokerRole warns a formatted controller to which its log still assigns replicas. Kafka starts without a
-// word, and the replicas stay offline. self returns the options with which a printed command reaches the node.
+// WarnOfLostBrokerRole warns a formatted node whose process.roles lacks broker, if its metadata log still assigns
+// replicas to it. Kafka starts without a word, and the replicas stay offline. self returns the options with which a
+// printed command reaches the node, and is called only for the warning.
 func WarnOfLostBrokerRole(dirs inventory.Directories, self func() shell.Target, warn func(format string, args ...any)) {
 	id := dirs.NodeID
 	if !hasRegisteredBroker(dirs.MetadataDir, id) {

@@ -58,8 +58,10 @@ func readOldRecords(_, partition string) evidence.Fact {
 	return log.IsContinuous()
 }
 
-// ReadOldRecords prepares CheckFiles on a node whose metadata directory is empty. It can take minutes.
-func (g *Guard) ReadOldRecords() {
+// PrepareTopicIDs does nothing without WriteTopicIDs. With it, on a node whose metadata directory is not formatted, it
+// finds out which partitions without partition.metadata still have all their old records. CheckFilesAgainst needs that.
+// It can take minutes, so call it before fetching the metadata, which would otherwise be outdated.
+func (g *Guard) PrepareTopicIDs() {
 	if g.WriteTopicIDs {
 		g.dirs = g.dirs.withOldRecords(nil)
 	}
