@@ -13,6 +13,11 @@ import (
 	"kstorage/metaprops"
 )
 
+// A broker lists its replicas in replication-offset-checkpoint, one in each line, and rewrites that file every few
+// seconds. So a line for a replica that is missing from the disks usually shows a loss. But a line has only the name
+// of a partition. If the topic was deleted and created again just before the broker stopped, the line is of the old
+// replica, and the broker has never had the new one. This file calls such a line stale.
+
 // maxDeletionLag is how long a broker may still list a replica after its log has the record that removes it.
 const maxDeletionLag = time.Minute
 
@@ -44,52 +49,101 @@ func (d disks) withoutStaleLines(
 	return d
 }
 
-// isStale reports whether a directory's line for a missing replica is of one that the broker has deleted itself. It
-// compares times, because an earlier deletion alone does not show which of the two replicas the line is of. It can
-// miss a loss if the topic was created again in the minute before the broker stopped, and a start has failed since.
+// isStale reports whether a directory's line for a missing replica is of an earlier replica, which the broker has
+// deleted itself. A wrong yes lets the broker lead with an empty log. A wrong no only makes it ask the leader, but a
+// cluster whose combined nodes all do that cannot start.
 //
-// The table has the histories that it separates, in the order of its cases. "Replaced" stands for the records that take
-// the replica from the broker and give it one of the same name. "Line" is the last write of the high watermarks.
-// "Unlisted" is a write of the recovery points without the partition. A line that is not stale shows a lost replica.
+// The histories consist of these events:
 //
-//	history, oldest event first                       stale  evidence
-//	line, replaced                                    yes    the line is older than the assignment
-//	line, reassigned away and back, in sync again     no     the broker has had the records of this topic again
+//	line      the last write of the high watermarks, which list the partition
+//	replaced  the metadata log takes the replica from the broker, and gives it a new one of the same name
+//	renamed   the broker begins to delete the replica, and renames its directory to end in -delete
+//	unlisted  the broker writes the recovery points without the partition: it ends a deletion, or fails to start
 //
-//	line, unlisted by a failed start                  no     empty recovery points, and no other sign of a deletion
-//	line, moved to another disk, unlisted             no     the log has another directory, or a newer report of one
-//	replaced, line of the old replica, unlisted       yes    the broker lagged, and has deleted it after the line
-//	line, unlisted, power failure                     yes    the same, but the log has lost the removal
+// isStale compares the times of these events. TestIsStaleFollowsItsTable reads this table, and has examples of each
+// row. To handle another history, add a row and an example first.
 //
-//	never replaced, line                              no     the broker has had only one replica of that name
-//	replaced, created, line                           no     the broker has reported its directory, or joined the ISR
-//	replaced while on another disk, line              no     this directory can have listed only the new replica
+//	    history, oldest event first                       stale  what shows it
+//	1   line, replaced                                    yes    the line is older than the new replica
+//	2   line, reassigned away and back, in sync again     no     the broker has had the records of this topic again
 //
-//	replaced, line of the old replica, renamed, stop  yes    a -delete directory, and recovery points from before it
-//	replaced, renamed, unlisted, line                 no     the deletion was complete before the line
+//	3   line, unlisted by a failed start                  no     empty recovery points, and no other sign of a deletion
+//	4   line, moved to another disk, unlisted             no     the log has another directory, or a newer report of one
+//	5   replaced, line of the old replica, unlisted       yes    the broker lagged, and has deleted it after the line
+//	6   line, unlisted, power failure                     yes    the same, but the log has lost the removal
+//
+//	7   never replaced, line                              no     the broker has had only one replica of that name
+//	8   replaced, created, line                           no     the broker has reported its directory, or joined the ISR
+//	9   replaced while on another disk, line              no     this directory can have listed only the new replica
+//	10  replaced, line of the old replica, renamed, stop  yes    a -delete directory, and recovery points from before it
+//	11  replaced, renamed, unlisted, line                 no     the deletion was complete before the line
+//
+// It can miss a loss if the topic was created again in the minute before the broker stopped, and a start has failed
+// since.
 func (c content) isStale(dir metaprops.Dir, r replica, broker int32, tenure storedlog.Tenure) bool {
 	held, _ := c.held.Get()
-	mayBeHere := func(id uuid.UUID) bool { return kafkaid.Reserved(id) || id == uuid.UUID(dir.Properties.DirectoryID) }
-	switch {
-	case held.Written.Before(tenure.Assigned):
-		// After a reassignment the line is still of this topic, so it counts once the broker is in sync again.
-		return !tenure.Reassigned || !tenure.CaughtUp
-	case c.hasUnlistedSince(r.name()):
-		if c.mayHaveFailedToStart() && !c.hasSignOfDeletion(r.name(), tenure) {
-			return false
-		}
-		// A broker acts on a record some time after it has stored it, and a power failure may take the record from the
-		// log. But a move to another disk looks like a deletion too.
-		return mayBeHere(r.Directory(broker)) && tenure.Reported.Before(held.Written)
-	case tenure.Assigned.IsZero() || tenure.WasCreated() || !mayBeHere(tenure.OldDirectory):
-		return false
+	l := listedReplica{
+		content:   c,
+		name:      r.name(),
+		written:   held.Written,
+		listedIn:  uuid.UUID(dir.Properties.DirectoryID),
+		belongsIn: r.Directory(broker),
+		tenure:    tenure,
 	}
-	// The broker may have stopped within the deletion: it renames the replica, and then rewrites the recovery points.
-	recoveryPoints, known := c.recoveryPoints.Get()
-	creationWouldShow := tenure.Reassigned || r.Directory(broker) == metadata.UnassignedDirectory
-	stillListed := creationWouldShow && recoveryPoints.Lists(r.name())
-	notRewritten := stillListed || recoveryPoints.Written.Before(tenure.Removed)
-	return known && notRewritten && c.hasDeleted(r.name())
+	switch {
+	case l.written.Before(tenure.Assigned):
+		return !l.isBackInSync() // histories 1 and 2
+	case c.hasUnlistedSince(l.name):
+		return l.wasDeletedAfterLine() // 3 to 6
+	}
+	return l.wasBeingDeletedAtStop() // 7 to 11
+}
+
+// listedReplica is what isStale knows of a missing replica for which a log directory has a line.
+type listedReplica struct {
+	content   content   // of that directory
+	name      string    // of the partition
+	written   time.Time // when the broker wrote the line
+	listedIn  uuid.UUID // the id of that directory
+	belongsIn uuid.UUID // the directory that the metadata log has for the replica
+	tenure    storedlog.Tenure
+}
+
+// mayBeHere reports whether a directory id of the metadata log is that of the line, or names no directory.
+func (l listedReplica) mayBeHere(id uuid.UUID) bool { return kafkaid.Reserved(id) || id == l.listedIn }
+
+// isBackInSync tells history 2 from history 1. After a reassignment, the line is still of the same topic.
+func (l listedReplica) isBackInSync() bool { return l.tenure.Reassigned && l.tenure.CaughtUp }
+
+// wasDeletedAfterLine decides for a partition that was unlisted after the line.
+func (l listedReplica) wasDeletedAfterLine() bool {
+	if l.content.mayHaveFailedToStart() && !l.content.hasSignOfDeletion(l.name, l.tenure) {
+		return false // history 3
+	}
+	if !l.mayBeHere(l.belongsIn) || !l.tenure.Reported.Before(l.written) {
+		return false // history 4
+	}
+	// A broker acts on a record some time after it has stored it, and a power failure may take the record from the log.
+	return true // histories 5 and 6
+}
+
+// wasBeingDeletedAtStop decides for a partition that was not unlisted after the line. The line is then stale only if
+// the broker has stopped between the two steps of a deletion: the rename, and the write of the recovery points.
+func (l listedReplica) wasBeingDeletedAtStop() bool {
+	switch {
+	case l.tenure.Assigned.IsZero():
+		return false // history 7
+	case l.tenure.WasCreated():
+		return false // history 8
+	case !l.mayBeHere(l.tenure.OldDirectory):
+		return false // history 9
+	}
+	recoveryPoints, known := l.content.recoveryPoints.Get()
+	// The recovery points may list the new replica instead, unless its creation would have shown in the metadata log.
+	creationWouldShow := l.tenure.Reassigned || l.belongsIn == metadata.UnassignedDirectory
+	stillListed := creationWouldShow && recoveryPoints.Lists(l.name)
+	notRewritten := stillListed || recoveryPoints.Written.Before(l.tenure.Removed)
+	return known && notRewritten && l.content.hasDeleted(l.name) // yes in history 10, no in history 11
 }
 
 // hasSignOfDeletion reports whether more than the recovery points show that the broker has deleted a listed partition.
