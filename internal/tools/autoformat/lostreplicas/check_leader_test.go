@@ -1,4 +1,4 @@
-package autoformat
+package lostreplicas
 
 import (
 	"bytes"
@@ -10,14 +10,11 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/checkpoint"
-	"kstorage/features"
 	"kstorage/format"
-	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/storedlog"
-	"kstorage/metaprops"
 )
 
 func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
@@ -68,12 +65,13 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 			}
 			c.p.Directories = metadata.DirectoriesOf(make([]uuid.UUID, c.p.Replicas.Len())...)
 			must(t, image.SetPartition(id, c.p))
-			conf.LogDirs = []string{t.TempDir()}
+			conf.MetadataLogDir = t.TempDir()
+			conf.LogDirs = []string{conf.MetadataLogDir}
 			if c.kept {
 				must(t, os.Mkdir(filepath.Join(conf.LogDirs[0], "orders-0"), 0o777))
 			}
-			n := nodeOf(conf)
-			p := n.judgeReplicas(viewOf(image))
+			g := guardOf(t, conf)
+			p := g.ReasonToWait(clusterOf(image))
 			if (p != nil) != c.waits {
 				t.Fatalf("waits for %v", p)
 			}
@@ -86,16 +84,23 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 
 func TestUnknownSettingMayAllowUncleanElections(t *testing.T) {
 	const key = "unclean.leader.election.enable"
-	n := newMachine(t, "broker", "node.id=3", "config.providers=v", "config.providers.v.class=com.example.Vault",
-		key+"=${v:unclean}").node()
+	text := strings.Join([]string{
+		"process.roles=broker", "node.id=3", "controller.listener.names=C", "controller.quorum.bootstrap.servers=c:1",
+		"config.providers=v", "config.providers.v.class=com.example.Vault", key + "=${v:unclean}",
+	}, "\n")
+	conf, err := config.Parse(config.Input{Content: []byte(text)}, nil)
+	must(t, err)
+	conf.MetadataLogDir = t.TempDir()
+	conf.LogDirs = []string{conf.MetadataLogDir}
+	g := guardOf(t, conf)
 	offline := metadata.Partition{Replicas: metadata.BrokersOf(3, 4), ISR: metadata.BrokersOf(4)}
-	matches(t, n.judgeReplicas(viewOf(offlineCluster(t, offline))).Fix, "if unclean elections are off.*"+key)
+	matches(t, g.ReasonToWait(clusterOf(offlineCluster(t, offline))).Fix, "if unclean elections are off.*"+key)
 
 	for name, kind := range map[string]int8{"orders": config.OfTopic, "": config.OfServer, "3": config.OfServer} {
 		image := offlineCluster(t, offline)
 		setting := &record.Config{ResourceType: kind, ResourceName: name, Name: key, Value: new("false")}
 		must(t, image.Replay(setting, image.Offset+1))
-		if p := n.judgeReplicas(viewOf(image)); p != nil {
+		if p := g.ReasonToWait(clusterOf(image)); p != nil {
 			t.Errorf("the setting of %q wins over the file, but the broker waits for %v", name, p)
 		}
 	}
@@ -107,7 +112,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 	plan, err := format.New(format.Options{
 		NodeID: 100, Controller: true, Standalone: true, LogDirs: []string{dir}, ClusterID: &clusterID,
 		ControllerListener: checkpoint.Endpoint{Name: "CONTROLLER", Host: "localhost", Port: 9093},
-		Restore:            "../../kraft/metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint",
+		Restore:            "../../../kraft/metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint",
 	})
 	must(t, err)
 	must(t, plan.Apply())
@@ -125,7 +130,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		t.Fatal("the backup has no replicated partition")
 	}
 	for id := range firstReplicas {
-		if p := emptyBroker(t, id).judgeReplicas(viewOf(restored.Image)); p != nil {
+		if p := emptyBroker(t, id).ReasonToWait(clusterOf(restored.Image)); p != nil {
 			t.Errorf("broker %d waits for %v", id, p)
 		}
 	}
@@ -145,7 +150,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		c.PartitionID = p.ID
 		edit(c)
 		must(t, restored.Image.Replay(c, restored.Image.Offset+1))
-		return emptyBroker(t, p.Replicas.At(0)).judgeReplicas(viewOf(restored.Image)) != nil
+		return emptyBroker(t, p.Replicas.At(0)).ReasonToWait(clusterOf(restored.Image)) != nil
 	}
 	directories := p.Directories.IDs()
 	directories[1] = uuid.UUID{1}
@@ -159,38 +164,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 	}
 }
 
-func emptyBroker(t *testing.T, id int32) *joiningNode {
+func emptyBroker(t *testing.T, id int32) *Guard {
 	dir := t.TempDir()
-	return nodeOf(&config.Config{NodeID: id, LogDirs: []string{dir}, MetadataLogDir: dir})
-}
-
-// The advice to skip the guard must have all options that format needs on this node.
-func TestManualOptions(t *testing.T) {
-	image, level := metadata.NewImage(), &record.FeatureLevel{}
-	version, err := features.ParseVersion("4.0", false)
-	must(t, err)
-	level.Name = features.MetadataVersionName
-	level.FeatureLevel = int16(version)
-	must(t, image.Replay(level, 0))
-	cluster := clusterView{image: image, clusterID: "prod$(touch marker)"}
-
-	n := &joiningNode{node: &node{}}
-	n.Config = &config.Config{Arguments: shell.Target{"-c", "F"}}
-	want := "kstorage format -c F --cluster-id 'prod$(touch marker)'"
-	if got := n.manualCommand(cluster).String(); got != want {
-		t.Errorf("an empty broker gets %q, want %q", got, want)
-	}
-	n.Format.Controller = true
-	n.dirs.Dirs = []metaprops.Dir{{State: metaprops.Formatted}}
-	want += " --no-initial-controllers --kafka-version 4.0 --ignore-formatted"
-	if got := n.manualCommand(cluster).String(); got != want {
-		t.Errorf("a combined node with a formatted directory gets %q, want %q", got, want)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	return guardOf(t, &config.Config{NodeID: id, LogDirs: []string{dir}, MetadataLogDir: dir})
 }

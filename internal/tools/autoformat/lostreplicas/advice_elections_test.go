@@ -1,6 +1,7 @@
-package autoformat
+package lostreplicas
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -44,13 +45,13 @@ func offlineCluster(t *testing.T, partitions ...metadata.Partition) *metadata.Im
 func diskOf(broker int32) uuid.UUID { return uuid.UUID{0: 9, 15: byte(broker)} }
 
 // brokerThree has these partitions on its disk.
-func brokerThree(t *testing.T, kept ...string) *joiningNode {
+func brokerThree(t *testing.T, kept ...string) *Guard {
 	dir := t.TempDir()
 	for _, name := range kept {
 		must(t, os.Mkdir(filepath.Join(dir, name), 0o777))
 	}
 	conf := &config.Config{NodeID: 3, LogDirs: []string{dir}, MetadataLogDir: dir, Arguments: shell.Target{"-c", "F"}}
-	return nodeOf(conf)
+	return guardOf(t, conf)
 }
 
 func TestAdviceForHeldBroker(t *testing.T) {
@@ -76,7 +77,7 @@ func TestAdviceForHeldBroker(t *testing.T) {
 		{"this broker has kept one of them", []metadata.Partition{ledByThree, ledByThree, ledByThree},
 			[]string{"orders-1"}, strings.Replace(elect, "b:2", "b:2,b:3", 1) + ":orders:0:2\n"},
 	} {
-		p := brokerThree(t, c.kept...).judgeReplicas(viewOf(offlineCluster(t, c.partitions...)))
+		p := brokerThree(t, c.kept...).ReasonToWait(clusterOf(offlineCluster(t, c.partitions...)))
 		if p == nil || !strings.Contains(p.Fix, c.want) || strings.Contains(p.Fix, "kafka-leader-election") {
 			t.Errorf("%s: got %#v, want %q", c.name, p, c.want)
 		}
@@ -89,23 +90,23 @@ func TestAdviceWhileNoBrokerRuns(t *testing.T) {
 	const saveFirst = "below metadata.version 3.7-IV0, only brokers serve that command. If none runs, " +
 		"save the replicas, and then start only one other broker. Warning: " + election.StartWarning
 	for _, c := range []struct {
-		name     string
-		level    int16
-		protocol string // of the controllers
-		kept     []string
-		want     string
+		name        string
+		level       int16
+		credentials shell.Target // for the controllers
+		kept        []string
+		want        string
 	}{
-		{"3.7-IV0", 15, "PLAINTEXT", nil, ask + "--lost-disks 3"},
-		{"the controllers need credentials", 15, "SSL", nil, ask + "-c F --lost-disks 3"},
-		{"the broker has kept a partition", 15, "PLAINTEXT", []string{"orders-1"}, ask + "--lost-disks 3:orders:0"},
-		{"3.6-IV2", 14, "PLAINTEXT", nil, saveFirst},
+		{"3.7-IV0", 15, nil, nil, ask + "--lost-disks 3"},
+		{"the controllers need credentials", 15, shell.Target{"-c", "F"}, nil, ask + "-c F --lost-disks 3"},
+		{"the broker has kept a partition", 15, nil, []string{"orders-1"}, ask + "--lost-disks 3:orders:0"},
+		{"3.6-IV2", 14, nil, nil, saveFirst},
 	} {
 		offline := metadata.Partition{Replicas: metadata.BrokersOf(1, 3), ISR: metadata.BrokersOf(3)}
 		image := offlineCluster(t, offline, offline)
 		must(t, image.Replay(&record.FeatureLevel{Name: "metadata.version", FeatureLevel: c.level}, image.Offset+1))
-		n := brokerThree(t, c.kept...)
-		n.Config.Protocols = map[string]string{"C": c.protocol}
-		_, afterPlan, _ := strings.Cut(n.judgeReplicas(viewOf(image)).Fix, "--bootstrap-server")
+		cluster := clusterOf(image)
+		cluster.Controller = append(cluster.Controller, c.credentials...)
+		_, afterPlan, _ := strings.Cut(brokerThree(t, c.kept...).ReasonToWait(cluster).Fix, "--bootstrap-server")
 		_, advice, _ := strings.Cut(afterPlan, "\n")
 		if !strings.HasPrefix(advice, c.want+"\nonly if no other replica has the data") {
 			t.Errorf("%s: got %q, want %q", c.name, advice, c.want)
@@ -119,29 +120,27 @@ func TestEmptyBrokerWarnsOfOfflinePartitions(t *testing.T) {
 		metadata.Partition{Replicas: of(3, 1, 4), ISR: of(4)},
 		metadata.Partition{Replicas: of(1, 4), ISR: of(4)},
 		metadata.Partition{Replicas: of(3), ISR: of(3)})
-	n := brokerThree(t)
-	n.Config.IsBroker = true
-	must(t, n.replicas.PrepareStart(n.clusterForGuard(viewOf(image))))
-	// The first warning is that of another disk.
-	const want = "broker 3 starts without its replicas of offline partitions: orders-0. An unclean election"
-	if len(n.warnings) != 2 || !strings.HasPrefix(n.warnings[1], want) {
-		t.Error(n.warnings)
+	warningsOf := func(g *Guard) (warnings []string) {
+		g.Warn = func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
+		g.warnOfOfflinePartitions(image)
+		return warnings
 	}
-	n = brokerThree(t, "orders-0")
-	n.Config.IsBroker = true
-	must(t, n.replicas.PrepareStart(n.clusterForGuard(viewOf(image))))
-	if len(n.warnings) != 1 || !strings.Contains(n.warnings[0], "another disk") {
-		t.Error(n.warnings)
+	const want = "broker 3 starts without its replicas of offline partitions: orders-0. An unclean election"
+	if warnings := warningsOf(brokerThree(t)); len(warnings) != 1 || !strings.HasPrefix(warnings[0], want) {
+		t.Error(warnings)
+	}
+	if warnings := warningsOf(brokerThree(t, "orders-0")); warnings != nil {
+		t.Error(warnings)
 	}
 }
 
 // A failed disk may still have other replicas, so the advice must not declare the whole broker lost.
 func TestAdviceBesideFailedDiskNamesTheReplicas(t *testing.T) {
-	n := brokerThree(t)
+	g := brokerThree(t)
 	failed := t.TempDir()
 	must(t, os.Mkdir(filepath.Join(failed, "meta.properties"), 0o777))
-	n.Config.LogDirs = append(n.Config.LogDirs, failed)
-	n = nodeOf(n.Config)
+	g.Config.LogDirs = append(g.Config.LogDirs, failed)
+	g = guardOf(t, g.Config)
 	image := offlineCluster(t, metadata.Partition{Replicas: metadata.BrokersOf(3, 1), ISR: metadata.BrokersOf(3)})
-	matches(t, n.judgeReplicas(viewOf(image)).Fix, `.* --lost-disks 3:orders:0\n`)
+	matches(t, g.ReasonToWait(clusterOf(image)).Fix, `.* --lost-disks 3:orders:0\n`)
 }
