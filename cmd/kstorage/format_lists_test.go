@@ -33,7 +33,7 @@ func TestListsAsEachRelease(t *testing.T) {
 				must(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(node)+line, "$WORK", dir)), 0o644))
 				switch err := planBeside(t, release, file); {
 				case err != nil && !c.isRefused:
-					t.Errorf("%s with %s: Kafka formats; see internal/config/history.go: %v", c.node, line, err)
+					t.Errorf("%s with %s: Kafka formats; see internal/config/olderreleases.go: %v", c.node, line, err)
 				case err == nil && c.isRefused && !c.isLeftToServer(t, release):
 					t.Errorf("%s with %s: Kafka refuses, and format passes", c.node, line)
 				}

@@ -44,7 +44,7 @@ func TestWrongTypesAsEachRelease(t *testing.T) {
 				}
 				writeStaticNode(t, file, setting)
 				if err := planBeside(t, release, file); (err == nil) != (want == "0") {
-					t.Errorf("%s: got %v, want the exit code %s; see internal/config/history.go", setting, err, want)
+					t.Errorf("%s: got %v, want the exit code %s; see internal/config/olderreleases.go", setting, err, want)
 				}
 			}
 		})

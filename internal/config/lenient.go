@@ -15,7 +15,7 @@ import (
 //   - A config provider reads each path that any release allows it: see allowedPaths.
 //   - TLS and SASL settings keep their text. Package security judges those that a connection uses.
 //
-// A caller that knows the release can still judge the types of the values: see types.go.
+// A caller that knows the release can still judge the types of the values: see typechecks.go.
 
 // neededSettings are those that the tools read on every node, through the fields or the typed methods of Config.
 var neededSettings = []string{
