@@ -17,7 +17,7 @@ import (
 const slowFsync = monitor.HangsAfter
 
 // watchedFS measures each fsync, and warns while one hangs. It also watches the other changes, because on a disk that
-// hangs, a write or a rename may block before the fsync is reached. reads.go adds the reads.
+// hangs, a write or a rename may block before the fsync is reached. diskwatch_reads.go adds the reads.
 type watchedFS struct {
 	disk.FS
 	log   *slog.Logger
