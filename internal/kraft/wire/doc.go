@@ -46,7 +46,7 @@
 //
 // Any client may connect, so Limits bounds the connections and the memory of clients, and protects those of peers.
 // Dynamic limits do not apply to voters, or to the node's own host (exempt.go). Large responses wait for their turn
-// (large.go).
+// (largeresponses.go).
 //
 // The bytes of a Fetch or FetchSnapshot response can be a Payload, which the connection reads while it sends it.
 // Payloads share the processors (turns.go) and the link (inflight.go).
