@@ -11,7 +11,7 @@
 // while this node leads. Metadata may wait for Consensus. Consensus never waits for Metadata.
 //
 // An error of either side stops the node. A failed write that leaves the log usable is no error: it is logged, counted
-// and tried again (failures.go).
+// and tried again (failedwrites.go).
 package replica
 
 import (
