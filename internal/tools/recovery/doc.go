@@ -17,7 +17,7 @@
 // Command.Run gathers the evidence into Options, and Survey.Plan judges it without any IO:
 //
 //	guard                        evidence                                     gathered in  judged in
-//	no other controller runs     connections to them, and their calls         probe.go     guard.go
+//	no other controller runs     connections to them, and their calls         probe.go     runningcontrollers.go
 //	no broker has a leader       positions that stay the same                 listen.go    brokers.go
 //	no broker has more metadata  its copy, or the position in its Fetch       listen.go    brokers.go
 //	the copies have one history  checksums, and the epochs of the positions   copies.go    survey.go, brokers.go
