@@ -102,7 +102,7 @@ func (o *simulatedOutage) client(dial wire.DialFunc) *client.Cluster {
 func (o *simulatedOutage) states(t *testing.T, topics ...string) string {
 	c := o.client(nil)
 	defer c.Close()
-	backup, err := c.Log().Backup(t.Context(), nil)
+	backup, err := c.MetadataLog().Backup(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

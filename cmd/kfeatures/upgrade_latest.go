@@ -109,7 +109,7 @@ func (s *session) reportUnchanged(
 
 // confirm returns the nodes if all report the present level, and else warns. An earlier run may have raised the level,
 // and have ended before every node reported it.
-func (s *session) confirm(ctx context.Context, cluster *client.Cluster, present features.Level) client.Reported {
+func (s *session) confirm(ctx context.Context, cluster *client.Cluster, present features.Level) client.WaitResult {
 	reported, err := cluster.Features().Confirm(ctx, []features.Level{present})
 	if err != nil {
 		s.Warn(strings.ReplaceAll(err.Error(), "\n", "; "))

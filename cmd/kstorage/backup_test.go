@@ -85,7 +85,7 @@ func checkBackupOf(t *testing.T, quorum cluster.Quorum, quotas int, progress rem
 		OnWait: func(text string) { t.Log(text) },
 	})
 	defer c.Close()
-	b, err := c.Log().Backup(t.Context(), progress)
+	b, err := c.MetadataLog().Backup(t.Context(), progress)
 	must(t, err)
 	found := len(slices.Collect(b.Image.Quotas()))
 	if found != quotas || len(b.Header.Voters) != len(quorum) {

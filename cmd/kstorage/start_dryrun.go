@@ -67,7 +67,7 @@ func (s *session) previewFormat(
 ) (string, error) {
 	const newCluster = "The start would format the log directories as a new cluster.\n"
 	s.WarnAll(s.ignoredInputs(o, conf))
-	if err := node.CheckFirstStart(conf); err != nil || !o.mayFormat() {
+	if err := node.CheckUnformattedDirs(conf); err != nil || !o.mayFormat() {
 		return "", err
 	}
 	options, err := s.autoOptions(o, in, conf)

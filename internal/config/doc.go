@@ -10,8 +10,8 @@
 // settings are checked against each other: ids, roles, listeners, quorum, directories and limits.
 //
 // While the cluster runs, the metadata has configurations too (KIP-226): of topics, groups and client metrics
-// subscriptions, whose keys are in dynamickeys.go, and of servers. Node puts them on top of the file, and checks them like
-// Kafka's controllers.
+// subscriptions, whose keys are in dynamickeys.go, and of servers. Node puts them on top of the file, and checks
+// them like Kafka's controllers.
 //
 // The whole file is checked, so a node that could be formatted can also be started. The exception is a lenient Input,
 // for the commands that run beside a server of any release: see lenient.go.

@@ -138,11 +138,11 @@ func (c *Client) TLSForAlias(host string, ownName func() string) *tls.Config {
 }
 
 // Stores returns the key and trust store for outgoing connections, nil without TLS.
-func (c *Client) Stores() *Stores {
+func (c *Client) Stores() *ReloadingStores {
 	if c == nil || c.tls == nil {
 		return nil
 	}
-	return c.tls.Stores
+	return c.tls.ReloadingStores
 }
 
 // verify checks the chain and the name of the server's certificate.

@@ -20,8 +20,8 @@ import (
 // maxStoreBytes is far more than any store needs.
 const maxStoreBytes = 1 << 24
 
-// store is a file with certificates or a key, as the settings name it.
-type store struct {
+// configuredStore is the undecoded key store or trust store that the settings name, with its password.
+type configuredStore struct {
 	prefix      string // ssl.truststore or ssl.keystore
 	data        []byte
 	pem         bool
@@ -44,8 +44,8 @@ type entry struct {
 
 // openStore reads the store that the settings name, nil if there is none. inline is the key of the property that can
 // have the PEM text itself.
-func openStore(get Lookup, prefix, inline string) (*store, error) {
-	s := &store{prefix: prefix, passwordKey: prefix + ".password"}
+func openStore(get Lookup, prefix, inline string) (*configuredStore, error) {
+	s := &configuredStore{prefix: prefix, passwordKey: prefix + ".password"}
 	kind, kindWhere, _ := get(prefix + ".type")
 	s.password, _, _ = get(s.passwordKey)
 	location, where, located := get(prefix + ".location")
@@ -138,7 +138,7 @@ func readPEM(path string) ([]byte, error) {
 }
 
 // failed returns an error about the contents of the store.
-func (s *store) failed(err error) error {
+func (s *configuredStore) failed(err error) error {
 	if s.cut != nil {
 		return s.cut
 	}
@@ -179,7 +179,7 @@ func cutPEM(get Lookup, key string) *problem.Problem {
 const convertKey = "openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES"
 
 // entries reads the store; of PEM, only the certificates. As in Java, the contents decide between the binary types.
-func (s *store) entries() (entries []entry, err error) {
+func (s *configuredStore) entries() (entries []entry, err error) {
 	if s.pem {
 		for _, der := range pemCertificates(s.data) {
 			entries = append(entries, entry{chain: [][]byte{der}})

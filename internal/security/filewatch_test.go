@@ -32,7 +32,7 @@ type renewal struct {
 	t           *testing.T
 	keys, trust string
 	next        []byte
-	stores      *Stores
+	stores      *ReloadingStores
 	first       certificates
 	reports     []error
 }

@@ -46,7 +46,7 @@ func keyStore(get Lookup, w *warnings) ([]tls.Certificate, error) {
 
 // keys returns the usable keys in the order in which Java tries them, so that a node has the principal that it has in
 // Kafka: RSA last, and otherwise as a HashMap orders the aliases.
-func (s *store) keys(entries []entry, password string, w *warnings) ([]tls.Certificate, error) {
+func (s *configuredStore) keys(entries []entry, password string, w *warnings) ([]tls.Certificate, error) {
 	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.key == nil })
 	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(hashBucket(a.alias), hashBucket(b.alias)) })
 	var keys, rsa []tls.Certificate

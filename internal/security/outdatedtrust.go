@@ -16,7 +16,7 @@ const bundleSize = 50
 
 // Outdated returns a warning for each certificate of the trust store that has expired, or is not valid yet. It is
 // trusted all the same, which the operator may not expect.
-func (s *Stores) Outdated(now time.Time) (outdated []*problem.Problem) {
+func (s *ReloadingStores) Outdated(now time.Time) (outdated []*problem.Problem) {
 	if s == nil {
 		return nil
 	}
@@ -43,7 +43,7 @@ func (s *Stores) Outdated(now time.Time) (outdated []*problem.Problem) {
 }
 
 // NextOutdated returns when the next certificate of the trust store has expired, if one has not yet.
-func (s *Stores) NextOutdated(now time.Time) (at time.Time, ok bool) {
+func (s *ReloadingStores) NextOutdated(now time.Time) (at time.Time, ok bool) {
 	if s == nil {
 		return at, false
 	}

@@ -27,7 +27,7 @@ func verifyOwn(roots *certpath.Anchors, own *tls.Certificate, use certpath.Use) 
 }
 
 // faults returns a warning for each key that a peer with the same trust store would refuse.
-func (s *Stores) faults(c certificates) (faults []*problem.Problem) {
+func (s *ReloadingStores) faults(c certificates) (faults []*problem.Problem) {
 	for _, own := range c.keys {
 		use := s.useOf(c.roots, &own)
 		for _, peer := range s.peers {
@@ -41,7 +41,7 @@ func (s *Stores) faults(c certificates) (faults []*problem.Problem) {
 }
 
 // useOf returns the first of the possible uses for which a key has no fault, or else the first one.
-func (s *Stores) useOf(roots *certpath.Anchors, own *tls.Certificate) certpath.Use {
+func (s *ReloadingStores) useOf(roots *certpath.Anchors, own *tls.Certificate) certpath.Use {
 	if len(s.uses) == 1 {
 		return s.uses[0]
 	}
@@ -50,7 +50,7 @@ func (s *Stores) useOf(roots *certpath.Anchors, own *tls.Certificate) certpath.U
 }
 
 // firstFault returns why a peer that trusts roots would refuse one of the keys, or nil.
-func (s *Stores) firstFault(
+func (s *ReloadingStores) firstFault(
 	roots *certpath.Anchors, use certpath.Use, peer certpath.Peer, keys ...tls.Certificate,
 ) *problem.Problem {
 	what := fmt.Sprintf("ssl.keystore has a certificate that %s would refuse from a peer: ", peer)

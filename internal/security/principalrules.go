@@ -31,13 +31,13 @@ type rules []rule
 type rule struct {
 	whole       *regexp.Regexp // nil: DEFAULT
 	first, next *regexp.Regexp // find the first match, and one after the first character, as group 1
-	replacement []piece
+	replacement []replacementPart
 	change      func(string) string
 	ignoresCase bool
 }
 
-// piece is a part of a replacement: a literal text, or a group of rule.first and rule.next.
-type piece struct {
+// replacementPart is a part of a replacement: a literal text, or a group of rule.first and rule.next.
+type replacementPart struct {
 	text  string
 	group int // 0: text
 }
@@ -121,20 +121,20 @@ func newRule(pattern, replacement, change string) (rule, error) {
 }
 
 // parseReplacement parses the replacement of a rule. $1 is a group, and a backslash makes the next character literal.
-func parseReplacement(text string, pattern *regexp.Regexp) ([]piece, error) {
+func parseReplacement(text string, pattern *regexp.Regexp) ([]replacementPart, error) {
 	groups := pattern.NumSubexp()
-	var pieces []piece
+	var parts []replacementPart
 	for i := 0; i < len(text); i++ {
 		switch {
 		case text[i] == '\\':
 			i++
-			pieces = append(pieces, piece{text: text[i:][:1]})
+			parts = append(parts, replacementPart{text: text[i:][:1]})
 		case strings.HasPrefix(text[i:], "${"):
 			name, _, closed := strings.Cut(text[i+2:], "}")
 			if !closed || pattern.SubexpIndex(name) < 0 {
 				return nil, errors.New("the replacement has a ${ without the name of a group of the pattern")
 			}
-			pieces = append(pieces, piece{group: 1 + pattern.SubexpIndex(name)})
+			parts = append(parts, replacementPart{group: 1 + pattern.SubexpIndex(name)})
 			i += len(name) + 2
 		case text[i] == '$':
 			digits := len(text[i+1:]) - len(strings.TrimLeft(text[i+1:], "0123456789"))
@@ -151,12 +151,12 @@ func parseReplacement(text string, pattern *regexp.Regexp) ([]piece, error) {
 			if digits == 0 || group > groups {
 				return nil, errors.New("the replacement has a $ without the number of a group of the pattern")
 			}
-			pieces = append(pieces, piece{group: 1 + group})
+			parts = append(parts, replacementPart{group: 1 + group})
 		default:
-			pieces = append(pieces, piece{text: text[i : i+1]})
+			parts = append(parts, replacementPart{text: text[i : i+1]})
 		}
 	}
-	return pieces, nil
+	return parts, nil
 }
 
 // principal maps the name of a certificate to that of a principal. ok is false if no rule matches.

@@ -14,9 +14,9 @@ import (
 	"kstorage/internal/security/certpath"
 )
 
-// Stores are the key store and the trust store of a listener, or of outgoing connections. Each is reloaded when its
-// file has changed, even if the other one is unusable. A nil *Stores has no certificate.
-type Stores struct {
+// ReloadingStores are the key store and the trust store of a listener, or of outgoing connections. Each is reloaded
+// when its file has changed, even if the other one is unusable. A nil *ReloadingStores has no certificate.
+type ReloadingStores struct {
 	lookup     atomic.Pointer[Lookup] // see get; it changes only under mu
 	ofFile     Lookup                 // the settings at the start
 	side       side
@@ -27,7 +27,7 @@ type Stores struct {
 	allowDNChanges, allowSANChanges bool
 
 	// counterpart is the other side of the connections between controllers, which has the same settings; nil: none.
-	counterpart *Stores
+	counterpart *ReloadingStores
 
 	mu           *sync.Mutex  // shared with counterpart
 	newest       certificates // the last usable contents of each store
@@ -45,8 +45,8 @@ type certificates struct {
 	keys        []tls.Certificate // the preferred one, then those for peers that do not accept it
 }
 
-func openStores(get Lookup, of side, w *warnings) (*Stores, error) {
-	s := &Stores{
+func openStores(get Lookup, of side, w *warnings) (*ReloadingStores, error) {
+	s := &ReloadingStores{
 		ofFile: get,
 		mu:     new(sync.Mutex),
 		side:   of,
@@ -87,7 +87,9 @@ func trustPath(get Lookup) (path string, ofJVM systemProperty) {
 }
 
 // get is the current Lookup.
-func (s *Stores) get(key string) (value, where string, ok bool) { return (*s.lookup.Load())(key) }
+func (s *ReloadingStores) get(key string) (value, where string, ok bool) {
+	return (*s.lookup.Load())(key)
+}
 
 // trustSettings and keySettings are the settings of each store.
 var (
@@ -112,7 +114,7 @@ func differ(a, b Lookup, keys []string) bool {
 // Reconfigure takes the settings of the stores from another Lookup. A store whose settings differ is reloaded, by the
 // rules for a changed file. If the node reaches the quorum with these stores, a trust store can also wait: see
 // ErrTrustWaits.
-func (s *Stores) Reconfigure(get Lookup, isOfQuorum bool) {
+func (s *ReloadingStores) Reconfigure(get Lookup, isOfQuorum bool) {
 	if s == nil {
 		return
 	}
@@ -155,7 +157,7 @@ func (c certificates) forServer(request *tls.CertificateRequestInfo) (*tls.Certi
 // OnReload sets the functions that are called after a reload. report gets nil if the new store is in use, else the
 // reason why the old one stays. warn, which may be nil, is called if peers may refuse a key that is then in use. Both
 // run during a handshake, so they must not block.
-func (s *Stores) OnReload(report, warn func(error)) {
+func (s *ReloadingStores) OnReload(report, warn func(error)) {
 	if s == nil {
 		return
 	}
@@ -166,14 +168,14 @@ func (s *Stores) OnReload(report, warn func(error)) {
 }
 
 // Reload reads the files that have changed, which otherwise waits for the next connection.
-func (s *Stores) Reload() {
+func (s *ReloadingStores) Reload() {
 	if s != nil {
 		s.current()
 	}
 }
 
 // Expiry returns when the preferred certificate expires, if there is one.
-func (s *Stores) Expiry() (at time.Time, ok bool) {
+func (s *ReloadingStores) Expiry() (at time.Time, ok bool) {
 	if s != nil {
 		if own := s.current().certificate; own != nil {
 			return own.Leaf.NotAfter, true
@@ -183,7 +185,7 @@ func (s *Stores) Expiry() (at time.Time, ok bool) {
 }
 
 // Expiring returns a warning if the preferred certificate has expired, or will within 30 days.
-func (s *Stores) Expiring(now time.Time) error {
+func (s *ReloadingStores) Expiring(now time.Time) error {
 	expiry, ok := s.Expiry()
 	if !ok || now.AddDate(0, 0, 30).Before(expiry) {
 		return nil
@@ -201,7 +203,7 @@ func (s *Stores) Expiring(now time.Time) error {
 
 // Refused returns the source of this node's certificate, and the likely reason why other nodes reject it as a client
 // certificate. It assumes that they have the same trust store.
-func (s *Stores) Refused() string {
+func (s *ReloadingStores) Refused() string {
 	if s == nil || s.current().certificate == nil {
 		return "this node has none: set ssl.keystore.location"
 	}
@@ -218,7 +220,7 @@ func (s *Stores) Refused() string {
 }
 
 // keyStore returns the source of the key store, for messages.
-func (s *Stores) keyStore() string {
+func (s *ReloadingStores) keyStore() string {
 	store, where, _ := s.get("ssl.keystore.location")
 	if store == "" {
 		store = "ssl.keystore.key"
@@ -236,7 +238,7 @@ func isTrue(get Lookup, key string) bool {
 // store stays in use, because the file may be half written.
 //
 // Each call checks the files. That takes some microseconds, and a handshake takes a hundred times as long.
-func (s *Stores) current() certificates {
+func (s *ReloadingStores) current() certificates {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.newest
@@ -258,7 +260,7 @@ func (s *Stores) current() certificates {
 
 // reloadTrust applies each readable trust store of the node's file, even one that refuses the own keys, so that a CA
 // can be removed. A dynamic one may have to wait.
-func (s *Stores) reloadTrust() error {
+func (s *ReloadingStores) reloadTrust() error {
 	roots, rootsFrom, err := trustStore(s.get, new(warnings))
 	if err != nil {
 		return err
@@ -280,7 +282,7 @@ func (s *Stores) reloadTrust() error {
 	return nil
 }
 
-func (s *Stores) reloadKeys() error {
+func (s *ReloadingStores) reloadKeys() error {
 	keys, err := keyStore(s.get, new(warnings))
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 
 // replaceKeys returns previous with the keys of a new key store. If the previous keys pass, now, a check that the new
 // ones fail, it returns previous itself, and the reason.
-func (s *Stores) replaceKeys(previous certificates, keys []tls.Certificate) (certificates, *problem.Problem) {
+func (s *ReloadingStores) replaceKeys(previous certificates, keys []tls.Certificate) (certificates, *problem.Problem) {
 	changed := previous.withKeys(keysFor(s.side.role(), keys, previous.roots))
 	before, after := previous.certificate, changed.certificate
 	if before == nil || after == nil {
@@ -28,7 +28,7 @@ func (s *Stores) replaceKeys(previous certificates, keys []tls.Certificate) (cer
 }
 
 // checkAcceptance refuses keys that peers with the same trust store would refuse, if they accept the previous ones.
-func (s *Stores) checkAcceptance(previous, changed certificates) *problem.Problem {
+func (s *ReloadingStores) checkAcceptance(previous, changed certificates) *problem.Problem {
 	wasTrusted := s.checkTrust(previous) == nil
 	err := s.checkTrust(changed)
 	if !wasTrusted && err == nil { // whatever else the new keys lack, the previous ones may have lost their CA
@@ -49,7 +49,7 @@ func (s *Stores) checkAcceptance(previous, changed certificates) *problem.Proble
 }
 
 // checkReloaded returns the warnings about the stores that are in use after a reload: *problem.Problem, joined.
-func (s *Stores) checkReloaded(before certificates) error {
+func (s *ReloadingStores) checkReloaded(before certificates) error {
 	if before.certificate == nil || s.newest.certificate == nil {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (s *Stores) checkReloaded(before certificates) error {
 }
 
 // checkTrust verifies the preferred key with the configured trust store, if there is one.
-func (s *Stores) checkTrust(c certificates) error {
+func (s *ReloadingStores) checkTrust(c certificates) error {
 	if c.roots == nil {
 		return nil
 	}
@@ -79,7 +79,7 @@ func (s *Stores) checkTrust(c certificates) error {
 }
 
 // newFault makes the checks of a start, and returns the fault of the first one that before passes and after fails.
-func (s *Stores) newFault(before, after certificates) *problem.Problem {
+func (s *ReloadingStores) newFault(before, after certificates) *problem.Problem {
 	use := s.useOf(before.roots, before.certificate)
 	compare := func(peer certpath.Peer, old, changed []tls.Certificate) *problem.Problem {
 		if s.firstFault(before.roots, use, peer, old...) != nil {
@@ -98,7 +98,7 @@ func (s *Stores) newFault(before, after certificates) *problem.Problem {
 }
 
 // checkDates is for a certificate that is itself in the trust store. It has no dates for Kafka, but for other clients.
-func (s *Stores) checkDates(before, after *tls.Certificate) *problem.Problem {
+func (s *ReloadingStores) checkDates(before, after *tls.Certificate) *problem.Problem {
 	now := time.Now()
 	if !certpath.IsCurrent(before.Leaf, now) || certpath.IsCurrent(after.Leaf, now) {
 		return nil
@@ -112,7 +112,7 @@ func (s *Stores) checkDates(before, after *tls.Certificate) *problem.Problem {
 
 // checkNames refuses a new certificate that has another subject or lacks a host name of the old one, as Kafka does.
 // Other nodes would see another principal, or reject this node. They ignore the host names of a client.
-func (s *Stores) checkNames(before, after *tls.Certificate) *problem.Problem {
+func (s *ReloadingStores) checkNames(before, after *tls.Certificate) *problem.Problem {
 	refuse := func(what, key string) *problem.Problem {
 		return &problem.Problem{
 			What:  what,

@@ -31,7 +31,7 @@ func (f *storeFiles) replace(path, text string) {
 	}
 }
 
-func (f *storeFiles) watch(s *Stores) *Stores {
+func (f *storeFiles) watch(s *ReloadingStores) *ReloadingStores {
 	s.OnReload(func(err error) { f.refusals = errors.Join(f.refusals, err) },
 		func(err error) { f.faults = errors.Join(f.faults, err) })
 	return s
@@ -57,10 +57,12 @@ func checkReport(t *testing.T, err error, want string) {
 }
 
 func TestRenewals(t *testing.T) {
-	type opener func(*storeFiles) *Stores
-	listener := func(f *storeFiles) *Stores { return f.server("required").Stores() }
-	metrics := func(f *storeFiles) *Stores { return newServer(f.t, "SSL", nil, f.lines()).Stores() }
-	clientOf := func(auth string) opener { return func(f *storeFiles) *Stores { return f.client(auth).Stores() } }
+	type opener func(*storeFiles) *ReloadingStores
+	listener := func(f *storeFiles) *ReloadingStores { return f.server("required").Stores() }
+	metrics := func(f *storeFiles) *ReloadingStores { return newServer(f.t, "SSL", nil, f.lines()).Stores() }
+	clientOf := func(auth string) opener {
+		return func(f *storeFiles) *ReloadingStores { return f.client(auth).Stores() }
+	}
 	client := clientOf("required")
 
 	ca, outside := pki.Root("ca"), pki.Root("outside")

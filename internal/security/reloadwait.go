@@ -18,7 +18,7 @@ var ErrTrustWaits = errors.New("the trust store waits")
 
 // withFittingKeys returns the certificates to use with a new trust store, which changed has. It replaces the keys only
 // if that store refuses them. Its error has the cause ErrTrustWaits.
-func (s *Stores) withFittingKeys(changed certificates) (certificates, error) {
+func (s *ReloadingStores) withFittingKeys(changed certificates) (certificates, error) {
 	if s.checkBothSides(changed, nil) == nil {
 		return changed, nil
 	}
@@ -39,8 +39,8 @@ func (s *Stores) withFittingKeys(changed certificates) (certificates, error) {
 //
 // The listener's trust store verifies the keys of clients, and the reverse. The two sides can have different keys, and
 // one can refuse a new key that the other takes: only the listener needs host names, and only the client clientAuth.
-func (s *Stores) checkBothSides(trust certificates, keys []tls.Certificate) error {
-	for _, each := range []*Stores{s, s.counterpart} {
+func (s *ReloadingStores) checkBothSides(trust certificates, keys []tls.Certificate) error {
+	for _, each := range []*ReloadingStores{s, s.counterpart} {
 		if each == nil || each.newest.certificate == nil {
 			continue
 		}
@@ -56,7 +56,7 @@ func (s *Stores) checkBothSides(trust certificates, keys []tls.Certificate) erro
 
 // next returns what s would use with the trust store of trust: the keys if there are any and it takes them, or else its
 // present ones.
-func (s *Stores) next(trust certificates, keys []tls.Certificate) certificates {
+func (s *ReloadingStores) next(trust certificates, keys []tls.Certificate) certificates {
 	next := s.newest.withRoots(trust.roots, trust.rootsFrom)
 	if len(keys) > 0 {
 		next, _ = s.replaceKeys(next, keys) // reloadKeys reports a refusal

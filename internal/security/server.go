@@ -240,11 +240,11 @@ func verifyClient(roots *certpath.Anchors, state tls.ConnectionState) error {
 }
 
 // Stores returns the listener's key and trust store, nil without TLS.
-func (s *Server) Stores() *Stores {
+func (s *Server) Stores() *ReloadingStores {
 	if s == nil || s.tls == nil {
 		return nil
 	}
-	return s.tls.Stores
+	return s.tls.ReloadingStores
 }
 
 // maxNameBytes is far more than a real distinguished name has. The mapping rules take more than linear time.

@@ -45,7 +45,7 @@ func CheckTrustFile(get Lookup) error {
 }
 
 // anchors trusts the first certificate of each entry, as Java does. A bundle of CAs may have some that Go cannot read.
-func (s *store) anchors(entries []entry, w *warnings) (*certpath.Anchors, error) {
+func (s *configuredStore) anchors(entries []entry, w *warnings) (*certpath.Anchors, error) {
 	var trusted []*x509.Certificate
 	var failure error
 	for i, e := range entries {
@@ -72,14 +72,14 @@ func (s *store) anchors(entries []entry, w *warnings) (*certpath.Anchors, error)
 const trustStoreProperty = "javax.net.ssl.trustStore"
 
 // jvmTrustStore returns the default trust store of the JVM, or nil. Java ignores one that it cannot open.
-func jvmTrustStore(get Lookup, w *warnings) *store {
+func jvmTrustStore(get Lookup, w *warnings) *configuredStore {
 	properties := systemProperties(get)
 	file := properties[trustStoreProperty]
 	path := file.value
 	if path == "" {
 		return nil
 	}
-	s := &store{
+	s := &configuredStore{
 		prefix: trustStoreProperty, where: fmt.Sprintf("%s (-D%s in %s)", path, trustStoreProperty, file.variable),
 		password: properties[trustStoreProperty+"Password"].value, passwordKey: "-D" + trustStoreProperty + "Password",
 	}

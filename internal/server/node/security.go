@@ -93,7 +93,7 @@ func (n *node) currentConfig() *config.Config { return cmp.Or(n.withDynamicStore
 
 // reloadTogether checks all stores when one has changed. They often share a file, and a voter may open no connection
 // until the next election, which is too late for a warning.
-func reloadTogether(ctx context.Context, own map[string]*security.Stores, changed <-chan struct{}) {
+func reloadTogether(ctx context.Context, own map[string]*security.ReloadingStores, changed <-chan struct{}) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -107,7 +107,7 @@ func reloadTogether(ctx context.Context, own map[string]*security.Stores, change
 }
 
 // watchTrustStores logs each trusted certificate once when it has expired, unless the start has done that.
-func (n *node) watchTrustStores(ctx context.Context, own map[string]*security.Stores) {
+func (n *node) watchTrustStores(ctx context.Context, own map[string]*security.ReloadingStores) {
 	logged := slices.Clone(n.settings.Outdated)
 	for {
 		now := n.Now()
@@ -130,15 +130,15 @@ func (n *node) watchTrustStores(ctx context.Context, own map[string]*security.St
 
 // newlyOutdated returns the warnings about trusted certificates that repeat no earlier one. Listeners often name the
 // same store, each with a setting of its own.
-func newlyOutdated(stores *security.Stores, now time.Time, earlier []*problem.Problem) []*problem.Problem {
+func newlyOutdated(stores *security.ReloadingStores, now time.Time, earlier []*problem.Problem) []*problem.Problem {
 	return slices.DeleteFunc(stores.Outdated(now), func(p *problem.Problem) bool {
 		return slices.ContainsFunc(earlier, func(other *problem.Problem) bool { return other.What == p.What })
 	})
 }
 
 // stores returns the key stores of this node by their use.
-func (n *node) stores() map[string]*security.Stores {
-	own := map[string]*security.Stores{
+func (n *node) stores() map[string]*security.ReloadingStores {
+	own := map[string]*security.ReloadingStores{
 		"connections to controllers": n.settings.ToControllers.Stores(),
 		"connections to brokers":     n.settings.ToBrokers.Stores(),
 		"status page":                n.StatusAccess.Security().Stores(),
@@ -164,7 +164,7 @@ func (n *node) certificateExpiry() map[string]time.Time {
 // error has the restrictions that the node cannot enforce.
 func securityWarnings(c *config.Config, s *settings) (lines []string, outdated []*problem.Problem, err error) {
 	all := []error{c.SecurityWarnings(), s.Rules.Warnings(), s.ToControllers.Warnings(), s.ToBrokers.Warnings()}
-	stores := []*security.Stores{s.ToControllers.Stores(), s.ToBrokers.Stores()}
+	stores := []*security.ReloadingStores{s.ToControllers.Stores(), s.ToBrokers.Stores()}
 	for _, l := range s.Listeners {
 		all = append(all, l.Security.Warnings())
 		stores = append(stores, l.Security.Stores())

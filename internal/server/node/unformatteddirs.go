@@ -6,9 +6,10 @@ import (
 	"kstorage/metaprops"
 )
 
-// CheckFirstStart has the guards of a start that would format a directory. It refuses a name with a reference that was
-// not replaced, and an unformatted node whose list of controllers has lost an address.
-func CheckFirstStart(c *config.Config) error {
+// CheckUnformattedDirs has the guards of a start that would format a directory, which may also be a new directory of
+// a formatted node. It refuses a directory whose name has a reference that was not replaced. If the metadata directory
+// is unformatted, it also refuses a list of controllers that has lost an address.
+func CheckUnformattedDirs(c *config.Config) error {
 	if err := logdir.RefuseUnreplaced(c); err != nil {
 		return err
 	}

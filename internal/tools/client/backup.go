@@ -19,11 +19,11 @@ import (
 	"kstorage/internal/tools/remote"
 )
 
-// Log fetches the metadata log from the controllers.
-type Log struct{ cluster *Cluster }
+// MetadataLog fetches the metadata log from the controllers.
+type MetadataLog struct{ cluster *Cluster }
 
 // Backup fetches all metadata that was committed before the call. After a failover it continues with the new leader.
-func (l Log) Backup(ctx context.Context, progress remote.Progress) (*backup.Backup, error) {
+func (l MetadataLog) Backup(ctx context.Context, progress remote.Progress) (*backup.Backup, error) {
 	var reader remote.LogReader
 	t := task{doing: "back up the metadata", outlastsRestarts: true}
 	err := l.cluster.retry(ctx, t, func(ctx context.Context) error {
@@ -45,7 +45,7 @@ func (l Log) Backup(ctx context.Context, progress remote.Progress) (*backup.Back
 }
 
 // fetchCommitted fetches from the current leader, up to its high watermark.
-func (l Log) fetchCommitted(ctx context.Context, reader *remote.LogReader, progress remote.Progress) error {
+func (l MetadataLog) fetchCommitted(ctx context.Context, reader *remote.LogReader, progress remote.Progress) error {
 	quorum := l.cluster.Quorum()
 	state, err := quorum.askCommitted(ctx)
 	if err != nil {
@@ -70,7 +70,7 @@ func (l Log) fetchCommitted(ctx context.Context, reader *remote.LogReader, progr
 }
 
 // catchUp fetches what reader lacks, up to the high watermark of q. It returns the node from which it has fetched.
-func (l Log) catchUp(
+func (l MetadataLog) catchUp(
 	ctx context.Context, reader *remote.LogReader, q *health.Quorum, progress remote.Progress,
 ) (Node, error) {
 	c := l.cluster

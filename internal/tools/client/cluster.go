@@ -105,5 +105,5 @@ func (c *Cluster) Voters() Voters { return Voters{c} }
 // Registrations returns the part that unregisters nodes.
 func (c *Cluster) Registrations() Registrations { return Registrations{c} }
 
-// Log returns the part that fetches the metadata log.
-func (c *Cluster) Log() Log { return Log{c} }
+// MetadataLog returns the part that fetches the metadata log.
+func (c *Cluster) MetadataLog() MetadataLog { return MetadataLog{c} }

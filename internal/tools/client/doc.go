@@ -3,7 +3,7 @@
 // fetches the metadata for `kstorage backup`, and the view of the cluster that package health judges: see Survey.
 //
 // A Cluster has the connections and the timeout. Its parts each ask for one thing: Features, Quorum, Voters,
-// Registrations, Elections and Log. Package remote sends their requests, and classifies the failures.
+// Registrations, Elections and MetadataLog. Package remote sends their requests, and classifies the failures.
 //
 //	bootstrap addresses --DescribeCluster--> the node that is responsible for the cluster --> the request
 //

@@ -28,8 +28,8 @@ func TestOneRequestReadsTopicSettings(t *testing.T) {
 			requests = append(requests, asked)
 			return &kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{
 				{ResourceName: "denied", ErrorCode: kerr.TopicAuthorizationFailed.Code},
-				{ResourceName: "tiered", Configs: configs{{Name: election.TieredKey, Value: new("true")}}},
-				{ResourceName: "untiered", Configs: configs{{Name: election.TieredKey, Value: new("false")}}},
+				{ResourceName: "tiered", Configs: describedConfigs{{Name: election.TieredKey, Value: new("true")}}},
+				{ResourceName: "untiered", Configs: describedConfigs{{Name: election.TieredKey, Value: new("false")}}},
 			}}, nil
 		}
 		broker := speaks(t, append(slices.Clone(surveyedAPIs), int16(kmsg.Metadata)), describe)

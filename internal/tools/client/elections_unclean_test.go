@@ -24,7 +24,7 @@ func TestSourcesOfUncleanSetting(t *testing.T) {
 	} {
 		for i, isController := range []bool{false, true} {
 			for _, value := range []bool{false, true} {
-				described := configs{{Name: election.UncleanKey, Value: new(fmt.Sprint(value)), Source: source}}
+				described := describedConfigs{{Name: election.UncleanKey, Value: new(fmt.Sprint(value)), Source: source}}
 				got := uncleanOf(evidence.Of(kmsg.DescribeConfigsResponseResource{Configs: described}), isController)
 				isRight := got.Allowed.IsUnknown() == (want[i] == unknown) && got.Inherited == (want[i] == inherited)
 				if !isRight || got.Allowed.IsYes() != (value && want[i] != unknown) {

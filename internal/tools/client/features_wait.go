@@ -17,8 +17,8 @@ import (
 	"kstorage/internal/tools/health"
 )
 
-// Reported is the result of a wait for levels.
-type Reported struct {
+// WaitResult says which nodes have reported the levels that Wait or Confirm has asked for.
+type WaitResult struct {
 	Nodes  []Node   // that report the levels
 	Gone   []Node   // the controllers that are registered, but are down and not voters
 	Unseen []string // warnings about voters that may be missing from Nodes
@@ -36,35 +36,35 @@ func (e behindError) Unwrap() error { return e.error }
 
 // Wait waits until every unfenced broker reports these levels. With Options.Controllers, it waits instead for all
 // voters, and for the other controllers that are up.
-func (f Features) Wait(ctx context.Context, levels []features.Level) (Reported, error) {
+func (f Features) Wait(ctx context.Context, levels []features.Level) (WaitResult, error) {
 	c := f.cluster
 	w := levelWait{cluster: c, levels: levels}
 	// A cluster with a voter that is never listed must also pass with a short timeout.
 	w.unlisted.RegistrationTime = min(voterReportTime, c.options.Settings.Timeout/2)
 	err := c.retry(ctx, task{doing: "confirm the levels on every " + c.NodeKind()}, w.attempt)
 	if err == nil {
-		return w.Reported, nil
+		return w.WaitResult, nil
 	}
 	if behind, isBehind := errors.AsType[behindError](err); isBehind {
 		fix := "start the nodes that do not report the levels, or check their logs and advertised.listeners; " +
 			fixWaitLonger
 		setFix(err, fix+w.hintAtEntries+behind.hints)
 	}
-	return Reported{}, err
+	return WaitResult{}, err
 }
 
 // Confirm is Wait for levels that the cluster had before the command. A node that runs has those by now, so Confirm
 // gives up after voterReportTime.
-func (f Features) Confirm(ctx context.Context, levels []features.Level) (Reported, error) {
+func (f Features) Confirm(ctx context.Context, levels []features.Level) (WaitResult, error) {
 	return f.cluster.limitedTo(voterReportTime).Features().Wait(ctx, levels)
 }
 
 // levelWait is one run of Wait.
 type levelWait struct {
-	Reported // by the last attempt
-	cluster  *Cluster
-	levels   []features.Level
-	unlisted health.UnlistedVoters
+	WaitResult // by the last attempt
+	cluster    *Cluster
+	levels     []features.Level
+	unlisted   health.UnlistedVoters
 
 	hintAtEntries string // a further line of advice, or ""
 }
@@ -85,7 +85,7 @@ func (w *levelWait) attempt(ctx context.Context) error {
 	if len(n.members()) == 0 {
 		return pendingf("%v knows no nodes", n)
 	}
-	w.Reported = Reported{Nodes: n.members()}
+	w.WaitResult = WaitResult{Nodes: n.members()}
 	if !c.options.Controllers {
 		return w.check(ctx, w.Nodes)
 	}

@@ -251,10 +251,10 @@ func (m *model) describeQuorum() kmsg.Response {
 
 func (m *model) describeConfigs(id int32, q kmsg.DescribeConfigsRequestResource) kmsg.DescribeConfigsResponseResource {
 	r := kmsg.DescribeConfigsResponseResource{ResourceName: q.ResourceName}
-	r.Configs = configs{{Name: minISRKey, Value: new("1"), Source: kmsg.ConfigSourceStaticBrokerConfig}}
+	r.Configs = describedConfigs{{Name: minISRKey, Value: new("1"), Source: kmsg.ConfigSourceStaticBrokerConfig}}
 	switch {
 	case q.ResourceType == kmsg.ConfigResourceTypeBroker && id <= 3:
-		r.Configs = append(r.Configs, configs{
+		r.Configs = append(r.Configs, describedConfigs{
 			{Name: rolesKey, Value: new("controller")}, {Name: autoJoinKey, Value: new("true")}}...)
 	case q.ResourceType == kmsg.ConfigResourceTypeBroker && m.deniesSettings:
 		r.ErrorCode = kerr.ClusterAuthorizationFailed.Code
@@ -267,7 +267,7 @@ func (m *model) describeConfigs(id int32, q kmsg.DescribeConfigsRequestResource)
 		r.ErrorCode = m.code(kmsg.DescribeConfigs)
 		r.Configs = nil
 	case m.topicMinISR != "":
-		r.Configs = configs{{Name: minISRKey, Value: &m.topicMinISR, Source: kmsg.ConfigSourceDynamicTopicConfig}}
+		r.Configs = describedConfigs{{Name: minISRKey, Value: &m.topicMinISR, Source: kmsg.ConfigSourceDynamicTopicConfig}}
 	}
 	return r
 }

@@ -32,7 +32,7 @@ func takesStep(t *testing.T, host string, request health.UpgradeRequest, wrap ne
 		if err != nil {
 			t.Fatal(err)
 		}
-		o = Raise{Levels: levels, Warn: func(string) {}}.Run(t.Context(), cluster, v)
+		o = LevelUpgrade{Levels: levels, Warn: func(string) {}}.Run(t.Context(), cluster, v)
 		sent = updates.Load() > 0
 	})
 	return sent, o

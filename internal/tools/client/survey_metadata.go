@@ -24,7 +24,7 @@ func (c *Cluster) readMetadata(ctx context.Context, q *health.Quorum) (Node, err
 	}
 	start := time.Now()
 	isShown := false
-	leader, err := c.Log().catchUp(ctx, &c.reader, q, func(part string, done, total int64) {
+	leader, err := c.MetadataLog().catchUp(ctx, &c.reader, q, func(part string, done, total int64) {
 		if c.options.OnProgress != nil && time.Since(start) >= progressAfter {
 			c.options.OnProgress(ProgressText(part, done, total))
 			isShown = true

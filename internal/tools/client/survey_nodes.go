@@ -33,12 +33,13 @@ const (
 
 const deniedConfigs = "the user lacks the DESCRIBE_CONFIGS permission on the cluster"
 
-type configs = []kmsg.DescribeConfigsResponseResourceConfig
+// describedConfigs are the settings of one resource in a DescribeConfigs response.
+type describedConfigs = []kmsg.DescribeConfigsResponseResourceConfig
 
 // nodeReport is what a node reports about itself.
 type nodeReport struct {
 	ranges          evidence.Value[[]features.Range]
-	configs         evidence.Value[configs]
+	configs         evidence.Value[describedConfigs]
 	asBroker        bool // a broker has responded
 	usesZooKeeper   bool // that broker runs in ZooKeeper mode
 	portClosed      bool // its machine has refused or closed a connection, for another reason than refusesLogin
@@ -125,7 +126,7 @@ func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
 	defer cancel()
 	addresses := s.addresses[id]
 	withSettings := s.needsSettings(id)
-	r.configs = evidence.Missing[configs]("it has no listener with the security.protocol of this client")
+	r.configs = evidence.Missing[describedConfigs]("it has no listener with the security.protocol of this client")
 	for i, n := range addresses {
 		deadline, _ := ctx.Deadline()
 		share, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(len(addresses)-i))
@@ -147,7 +148,7 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
 		d, err = s.cluster.Features().askNode(ctx, n)
 	}
 	if err != nil {
-		r.configs = evidence.Missing[configs]("%s", reasons(err))
+		r.configs = evidence.Missing[describedConfigs]("%s", reasons(err))
 		switch {
 		case s.isLoginRefusedByBroker(n, err):
 			r.refusesLogin = true
@@ -197,16 +198,16 @@ func (s *surveyor) askSettings(ctx context.Context, n Node, r *nodeReport) {
 	case err == nil:
 		r.configs = evidence.Of(all)
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		r.configs = evidence.Missing[configs](deniedConfigs)
+		r.configs = evidence.Missing[describedConfigs](deniedConfigs)
 		r.deniesConfigs = true
 	default:
-		r.configs = evidence.Missing[configs]("%s", reasons(err))
+		r.configs = evidence.Missing[describedConfigs]("%s", reasons(err))
 	}
 }
 
 // askConfigs returns the settings of the only resource in a request.
-func (c *Cluster) askConfigs(ctx context.Context, n Node, q *kmsg.DescribeConfigsRequest) (configs, error) {
-	return send(ctx, c.discovery, n, idempotentRequest, func(ctx context.Context, client *remote.Client) (configs, error) {
+func (c *Cluster) askConfigs(ctx context.Context, n Node, q *kmsg.DescribeConfigsRequest) (describedConfigs, error) {
+	ask := func(ctx context.Context, client *remote.Client) (describedConfigs, error) {
 		r, err := remote.Query[*kmsg.DescribeConfigsResponse](ctx, client, q)
 		if err != nil {
 			return nil, err
@@ -216,7 +217,8 @@ func (c *Cluster) askConfigs(ctx context.Context, n Node, q *kmsg.DescribeConfig
 		}
 		resource := r.Resources[0]
 		return resource.Configs, remote.Refuse(kmsg.DescribeConfigs, resource.ErrorCode, resource.ErrorMessage)
-	})
+	}
+	return send(ctx, c.discovery, n, idempotentRequest, ask)
 }
 
 // addSettings keeps each source of min.insync.replicas apart: eligible leader replicas change which one applies.
@@ -284,7 +286,7 @@ func (s *surveyor) fileMatters(n *health.Node) bool {
 }
 
 // minISRFrom returns the min.insync.replicas that one source sets, or health.NotSet.
-func minISRFrom(all configs, source kmsg.ConfigSource) evidence.Value[int] {
+func minISRFrom(all describedConfigs, source kmsg.ConfigSource) evidence.Value[int] {
 	for _, c := range all {
 		if c.Name != minISRKey {
 			continue

@@ -130,7 +130,7 @@ func TestBackupRefusesIsolatedLeader(t *testing.T) {
 			p.CurrentVoters = append(p.CurrentVoters, kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: 2})
 			return r, nil
 		})
-		_, err := newTalk(t, network{"c1:1": isolated}, "c1:1", true).Log().Backup(t.Context(), nil)
+		_, err := newTalk(t, network{"c1:1": isolated}, "c1:1", true).MetadataLog().Backup(t.Context(), nil)
 		if err == nil || !strings.Contains(err.Error(), "no majority") {
 			t.Error(err)
 		}

@@ -61,8 +61,8 @@ func (f Features) ViewBeforeUpgrade(
 	return full, nil
 }
 
-// Raise is what kfeatures upgrade is asked to do.
-type Raise struct {
+// LevelUpgrade is what kfeatures upgrade is asked to do.
+type LevelUpgrade struct {
 	Levels       []features.Level
 	ValidateOnly bool
 	Warn         func(string) // gets the warning of the step to a dynamic quorum, unless the view has shown it
@@ -75,32 +75,32 @@ type Raise struct {
 
 // Run sends the upgrade, and waits if the leader has not heard from each voter yet. v is from ViewBeforeUpgrade or
 // PlanLatest.
-func (r Raise) Run(ctx context.Context, c *Cluster, v *health.View) Outcome {
+func (u LevelUpgrade) Run(ctx context.Context, c *Cluster, v *health.View) Outcome {
 	hasWaited := false
 	send := func() Outcome {
 		// During a wait, a broker may have returned, and the brokers or the cluster may have got another value.
-		if i := slices.IndexFunc(r.Levels, v.EnablesELR); i >= 0 && hasWaited {
-			current, err := c.Features().renewView(ctx, v, r.Levels[i])
+		if i := slices.IndexFunc(u.Levels, v.EnablesELR); i >= 0 && hasWaited {
+			current, err := c.Features().renewView(ctx, v, u.Levels[i])
 			if err != nil {
 				return Outcome{Err: err}
 			}
 			v = current
 		}
 		hasWaited = true
-		return r.send(ctx, c.Features(), v)
+		return u.send(ctx, c.Features(), v)
 	}
 	wait := voterWait{
-		cluster: c, levels: r.Levels, kind: Upgrade, send: send, hint: releaseHint(v),
-		mayHaveOldNodes: r.newRelease(v) != 0,
+		cluster: c, levels: u.Levels, kind: Upgrade, send: send, hint: releaseHint(v),
+		mayHaveOldNodes: u.newRelease(v) != 0,
 	}
 	return wait.run(ctx)
 }
 
 // newRelease returns the metadata.version of the oldest release that can carry out the upgrade. It returns 0 if the
 // cluster has that level already, because every node then runs such a release.
-func (r Raise) newRelease(v *health.View) features.MetadataVersion {
-	needed := health.VersionIn(r.Levels)
-	if slices.ContainsFunc(r.Levels, v.MakesDynamic) {
+func (u LevelUpgrade) newRelease(v *health.View) features.MetadataVersion {
+	needed := health.VersionIn(u.Levels)
+	if slices.ContainsFunc(u.Levels, v.MakesDynamic) {
 		needed = max(needed, features.FirstWith(features.UpgradesQuorum))
 	}
 	if !v.Raises(features.Level{Name: features.MetadataVersionName, Level: int16(needed)}) {
@@ -110,25 +110,25 @@ func (r Raise) newRelease(v *health.View) features.MetadataVersion {
 }
 
 // send holds back each level that has an obstacle, and sends the others. It judges kraft.version by the voter set.
-func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome) {
-	for i, l := range r.Levels {
+func (u LevelUpgrade) send(ctx context.Context, f Features, v *health.View) (o Outcome) {
+	for i, l := range u.Levels {
 		if why := v.Obstacle(l); why != "" {
-			return r.holdBack(ctx, f, v, i, why)
+			return u.holdBack(ctx, f, v, i, why)
 		}
 	}
-	if i := slices.IndexFunc(r.Levels, v.EnablesELR); i >= 0 && !r.hasStored {
+	if i := slices.IndexFunc(u.Levels, v.EnablesELR); i >= 0 && !u.hasStored {
 		if v.MinISRToStore() != health.NotSet || v.HasNodeWithoutELR() {
-			return r.sendWithELR(ctx, f, v, i)
+			return u.sendWithELR(ctx, f, v, i)
 		}
 	}
-	i := slices.IndexFunc(r.Levels, v.MakesDynamic)
+	i := slices.IndexFunc(u.Levels, v.MakesDynamic)
 	if i < 0 {
-		return f.update(ctx, r.Levels, Upgrade, r.ValidateOnly)
+		return f.update(ctx, u.Levels, Upgrade, u.ValidateOnly)
 	}
 	// Unlike Kafka: its controller makes the quorum dynamic for good before it checks the other levels. So the request
 	// is validated first. Only Kafka 3.9 accepts a part of a request, and that release changes no voters.
-	o = f.update(ctx, r.Levels, Upgrade, true)
-	isPreview := r.ValidateOnly && v.Step.Postponed
+	o = f.update(ctx, u.Levels, Upgrade, true)
+	isPreview := u.ValidateOnly && v.Step.Postponed
 	if o.Err == nil && o.Refused[i] == nil && !isPreview {
 		// The view may be older than the registration of a voter, for which the leader has waited.
 		current, err := f.cluster.askLastStep(ctx, v)
@@ -136,18 +136,18 @@ func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome)
 			return Outcome{Err: err}
 		}
 		if why := v.JudgeStep(current); why != "" {
-			return r.holdBack(ctx, f, v, i, why)
+			return u.holdBack(ctx, f, v, i, why)
 		}
-		warning := v.StepWarning(current, r.Levels[i])
-		if v.WarnsOfStepLate() || warning != v.StepWarning(v.Step, r.Levels[i]) {
-			r.Warn(warning)
+		warning := v.StepWarning(current, u.Levels[i])
+		if v.WarnsOfStepLate() || warning != v.StepWarning(v.Step, u.Levels[i]) {
+			u.Warn(warning)
 		}
 	}
 	acceptsAny := slices.Contains(o.Refused, nil)
-	if r.ValidateOnly || !acceptsAny {
+	if u.ValidateOnly || !acceptsAny {
 		return o
 	}
-	o = f.update(ctx, r.Levels, Upgrade, false)
+	o = f.update(ctx, u.Levels, Upgrade, false)
 	if o.Err == nil {
 		o.Refused[i] = f.confirmDynamic(ctx, v, o.Refused[i])
 	}
@@ -155,15 +155,15 @@ func (r Raise) send(ctx context.Context, f Features, v *health.View) (o Outcome)
 }
 
 // holdBack is sendWithout for an obstacle.
-func (r Raise) holdBack(ctx context.Context, f Features, v *health.View, i int, why string) Outcome {
-	return r.sendWithout(ctx, f, v, i, heldBackError{r.Levels[i].Name, why})
+func (u LevelUpgrade) holdBack(ctx context.Context, f Features, v *health.View, i int, why string) Outcome {
+	return u.sendWithout(ctx, f, v, i, heldBackError{u.Levels[i].Name, why})
 }
 
 // sendWithout sends all levels but the one with the index i, whose result is the refusal.
-func (r Raise) sendWithout(ctx context.Context, f Features, v *health.View, i int, refusal error) (o Outcome) {
-	r.Levels = slices.Concat(r.Levels[:i], r.Levels[i+1:])
-	if len(r.Levels) > 0 {
-		o = r.send(ctx, f, v)
+func (u LevelUpgrade) sendWithout(ctx context.Context, f Features, v *health.View, i int, refusal error) (o Outcome) {
+	u.Levels = slices.Concat(u.Levels[:i], u.Levels[i+1:])
+	if len(u.Levels) > 0 {
+		o = u.send(ctx, f, v)
 	}
 	if o.Err == nil {
 		o.Refused = slices.Insert(o.Refused, i, refusal)
@@ -177,16 +177,16 @@ func (f Features) confirmDynamic(ctx context.Context, v *health.View, refusal er
 	q, err := f.votersAfterUpgrade(ctx)
 	switch {
 	case err != nil && refusal != nil:
-		return sentence(fmt.Sprintf("%v (The quorum may be dynamic anyway. The voters are not confirmed: %s)",
+		return clientRefusal(fmt.Sprintf("%v (The quorum may be dynamic anyway. The voters are not confirmed: %s)",
 			refusal, reasons(err)))
 	case err != nil:
-		return sentence("The request was accepted, but the voters are not confirmed: " + reasons(err))
+		return clientRefusal("The request was accepted, but the voters are not confirmed: " + reasons(err))
 	case q.Dynamic():
 		return nil
 	case refusal != nil:
 		return refusal
 	case v.Node(q.LeaderID).CanMakeDynamic():
-		return sentence(fmt.Sprintf("The quorum stays static: node %d has accepted the request without changing "+
+		return clientRefusal(fmt.Sprintf("The quorum stays static: node %d has accepted the request without changing "+
 			"the voters, although its release can do that. See its log, and run the command again.", q.LeaderID))
 	}
 	return heldBackError{features.KRaftVersionName, fmt.Sprintf(
@@ -227,17 +227,17 @@ func (e heldBackError) Error() string {
 	return "The feature stays disabled: " + reason + "."
 }
 
-// HeldBack returns the reason for a refusal of Raise that concerns only its own level, such as a View.Obstacle. For any
-// other refusal, it returns "".
+// HeldBack returns the reason for a refusal of LevelUpgrade that concerns only its own level, such as a View.Obstacle.
+// For any other refusal, it returns "".
 func HeldBack(refusal error) string {
 	held, _ := errors.AsType[heldBackError](refusal)
 	return held.why
 }
 
-// sentence is a refusal of this client, which stands where Kafka's tool prints that of the cluster.
-type sentence string
+// clientRefusal is a refusal of this client, which stands where Kafka's tool prints that of the cluster.
+type clientRefusal string
 
-func (s sentence) Error() string { return string(s) }
+func (r clientRefusal) Error() string { return string(r) }
 
 // Validate asks by validate-only requests which of the targets the cluster accepts, up to the first that also the view
 // allows. A refusal names a node with its range, which Validate adds to the view: a broker does not show the

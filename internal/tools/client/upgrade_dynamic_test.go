@@ -187,7 +187,8 @@ func TestRepeatedWarningSaysHowToCheckTheAddresses(t *testing.T) {
 			return nodes.dial(ctx, address)
 		}
 		var warning string
-		Raise{Levels: levels, ValidateOnly: true, Warn: func(text string) { warning = text }}.Run(t.Context(), cluster, v)
+		warn := func(text string) { warning = text }
+		LevelUpgrade{Levels: levels, ValidateOnly: true, Warn: warn}.Run(t.Context(), cluster, v)
 		if !strings.Contains(warning, "cannot see. Each voter needs its own in advertised.listeners") {
 			t.Errorf("got %q", warning)
 		}

@@ -21,48 +21,48 @@ import (
 
 // sendWithELR is send for levels of which the one with the index i enables the feature, while the view has a value to
 // store, or has not judged the values. It validates the levels first, so that a refused upgrade stores nothing.
-func (r Raise) sendWithELR(ctx context.Context, f Features, v *health.View, i int) Outcome {
-	o := f.update(ctx, r.Levels, Upgrade, true)
+func (u LevelUpgrade) sendWithELR(ctx context.Context, f Features, v *health.View, i int) Outcome {
+	o := f.update(ctx, u.Levels, Upgrade, true)
 	acceptsAny := slices.Contains(o.Refused, nil)
 	if o.Err != nil || !acceptsAny {
 		return o
 	}
 	if o.Refused[i] != nil { // only Kafka 3.9 accepts a part of a request
-		return r.sendWithout(ctx, f, v, i, o.Refused[i])
+		return u.sendWithout(ctx, f, v, i, o.Refused[i])
 	}
 	if v.HasNodeWithoutELR() { // that node has registered a newer release since the view was made
-		return r.sendWithNewView(ctx, f, v, i)
+		return u.sendWithNewView(ctx, f, v, i)
 	}
 	value := v.MinISRToStore()
-	found, err := f.cluster.storeMinISR(ctx, value, r.ValidateOnly)
+	found, err := f.cluster.storeMinISR(ctx, value, u.ValidateOnly)
 	if refusal := storeRefusalIn(err); refusal != nil {
-		return r.holdBack(ctx, f, v, i, v.StoreObstacle(r.Levels[i], *refusal))
+		return u.holdBack(ctx, f, v, i, v.StoreObstacle(u.Levels[i], *refusal))
 	}
 	if err != nil { // once metadata.version has risen, a repeated --latest would no longer enable the feature
 		return Outcome{Err: err}
 	}
 	if found != health.NotSet && found != value {
 		change := fmt.Sprintf("the cluster has just got min.insync.replicas=%d, whereas the brokers had %d", found, value)
-		return r.holdBack(ctx, f, v, i, v.OutdatedObstacle(change))
+		return u.holdBack(ctx, f, v, i, v.OutdatedObstacle(change))
 	}
-	if r.OnStore != nil {
-		r.OnStore(value)
+	if u.OnStore != nil {
+		u.OnStore(value)
 	}
-	r.hasStored = true
-	return r.send(ctx, f, v)
+	u.hasStored = true
+	return u.send(ctx, f, v)
 }
 
 // sendWithNewView is send after the leader has accepted the feature, although v has a node that lacks it.
-func (r Raise) sendWithNewView(ctx context.Context, f Features, v *health.View, i int) Outcome {
-	v, err := f.renewView(ctx, v, r.Levels[i])
+func (u LevelUpgrade) sendWithNewView(ctx context.Context, f Features, v *health.View, i int) Outcome {
+	v, err := f.renewView(ctx, v, u.Levels[i])
 	if err != nil {
 		return Outcome{Err: err}
 	}
 	if v.HasNodeWithoutELR() {
 		const change = "the leader accepts it, but a node reports a release without it"
-		return r.holdBack(ctx, f, v, i, v.OutdatedObstacle(change))
+		return u.holdBack(ctx, f, v, i, v.OutdatedObstacle(change))
 	}
-	return r.send(ctx, f, v)
+	return u.send(ctx, f, v)
 }
 
 // renewView returns a view with the present values of min.insync.replicas. l enables the feature.

@@ -13,15 +13,15 @@ import (
 
 // RegisterControllers is the first step of an upgrade for which View.NeedsRegistration holds. It raises
 // metadata.version to the level at which controllers register, but only if the leader accepts all of r.Levels. The
-// caller then needs a new view. failure is the outcome for r.Levels, if the level has not been reached.
-func (r Raise) RegisterControllers(ctx context.Context, c *Cluster, v *health.View) (failure Outcome, ok bool) {
+// caller then needs a new view. failure is the outcome for u.Levels, if the level has not been reached.
+func (u LevelUpgrade) RegisterControllers(ctx context.Context, c *Cluster, v *health.View) (failure Outcome, ok bool) {
 	// Kafka's leader waits only for the registrations of static voters.
 	if v.Watch != nil && v.Watch.Last.Dynamic() {
 		if stopped := v.Watch.StoppedVoters(); stopped != nil {
 			return Outcome{Err: stopped}, false
 		}
 	}
-	validation := Raise{Levels: r.Levels, ValidateOnly: true, Warn: r.Warn}
+	validation := LevelUpgrade{Levels: u.Levels, ValidateOnly: true, Warn: u.Warn}
 	o := validation.Run(ctx, c, v)
 	if o.Err != nil {
 		return o, false
@@ -31,7 +31,7 @@ func (r Raise) RegisterControllers(ctx context.Context, c *Cluster, v *health.Vi
 		return refusal != nil && !isLeftOut
 	}
 	if i := slices.IndexFunc(o.Refused, stopsUpgrade); i >= 0 {
-		unsent := sentence(fmt.Sprintf("It was not sent, because %v is refused.", r.Levels[i]))
+		unsent := clientRefusal(fmt.Sprintf("It was not sent, because %v is refused.", u.Levels[i]))
 		for j, refusal := range o.Refused {
 			o.Refused[j] = cmp.Or(refusal, error(unsent))
 		}
@@ -42,7 +42,7 @@ func (r Raise) RegisterControllers(ctx context.Context, c *Cluster, v *health.Vi
 		return o, false
 	}
 	if refusal := o.Refused[0]; refusal != nil {
-		o.Refused = slices.Repeat([]error{refusal}, len(r.Levels))
+		o.Refused = slices.Repeat([]error{refusal}, len(u.Levels))
 		return o, false
 	}
 	// A running voter registers as soon as it has the level. A broker cannot show that, so each gets the time to fetch.

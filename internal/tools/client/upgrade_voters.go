@@ -151,7 +151,7 @@ func (w *voterWait) surveyReleases(ctx context.Context, c *Cluster) (blockedForG
 		return false
 	}
 	levels := w.effectiveLevels(v)
-	release := Raise{Levels: levels}.newRelease(v)
+	release := LevelUpgrade{Levels: levels}.newRelease(v)
 	if release != 0 && !v.HasAllRegistrations.IsYes() {
 		needed := features.Level{Name: features.MetadataVersionName, Level: int16(release)}
 		c.Features().validate(ctx, v, []features.Level{needed}) // a refusal adds the first old node to the view

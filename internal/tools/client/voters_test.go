@@ -131,7 +131,7 @@ func TestQuorumThatStaysStatic(t *testing.T) {
 			return q.ResponseKind(), nil
 		})}, "c1:1", true)
 		levels := []features.Level{{Name: "group.version", Level: 1}, {Name: features.KRaftVersionName, Level: 1}}
-		outcome := Raise{Levels: levels, Warn: func(string) {}}.Run(t.Context(), k.Cluster, &health.View{})
+		outcome := LevelUpgrade{Levels: levels, Warn: func(string) {}}.Run(t.Context(), k.Cluster, &health.View{})
 		refused, err := outcome.Refused, outcome.Err
 		if err != nil || refused[0] != nil {
 			t.Fatal(refused, err)
