@@ -15,6 +15,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/textfile"
+	"kstorage/internal/security/keystore"
 )
 
 // maxStoreBytes is far more than any store needs.
@@ -32,14 +33,6 @@ type configuredStore struct {
 
 	// cut is set if a setting ends inside its PEM text. It explains any failure better than the parser does.
 	cut *problem.Problem
-}
-
-// entry is a key with its chain, or a trusted certificate.
-type entry struct {
-	alias     string // of a key
-	key       []byte // in PKCS#8; nil: none
-	encrypted bool
-	chain     [][]byte
 }
 
 // openStore reads the store that the settings name, nil if there is none. inline is the key of the property that can
@@ -144,13 +137,13 @@ func (s *configuredStore) failed(err error) error {
 	}
 	e := &problem.Problem{What: fmt.Sprintf("cannot use %s: %v", s.prefix, err), Where: s.where, Source: s.source}
 	switch {
-	case errors.Is(err, errPassword) && s.password == "":
+	case errors.Is(err, keystore.ErrPassword) && s.password == "":
 		e.Fix = "set " + s.passwordKey
-	case errors.Is(err, errPassword):
+	case errors.Is(err, keystore.ErrPassword):
 		e.Fix = "check " + s.passwordKey
-	case errors.Is(err, errKeyPassword):
+	case errors.Is(err, keystore.ErrKeyPassword):
 		e.Fix = "check ssl.key.password, or ssl.keystore.password if that is not set"
-	case s.pem && errors.As(err, new(unsupportedAlgorithm)):
+	case s.pem && errors.As(err, new(keystore.UnsupportedAlgorithmError)):
 		e.Fix = "encrypt it again with " + convertKey
 	case s.prefix == trustStoreProperty:
 		e.Fix = "name a JKS or PKCS12 store"
@@ -178,18 +171,15 @@ func cutPEM(get Lookup, key string) *problem.Problem {
 // convertKey writes a key that Kafka on Java 17 reads too, unlike one with AES.
 const convertKey = "openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES"
 
-// entries reads the store; of PEM, only the certificates. As in Java, the contents decide between the binary types.
-func (s *configuredStore) entries() (entries []entry, err error) {
+// entries reads the store; of PEM, only the certificates.
+func (s *configuredStore) entries() (entries []keystore.Entry, err error) {
 	if s.pem {
 		for _, der := range pemCertificates(s.data) {
-			entries = append(entries, entry{chain: [][]byte{der}})
+			entries = append(entries, keystore.Entry{Chain: [][]byte{der}})
 		}
 		return entries, nil
 	}
-	if bytes.HasPrefix(s.data, []byte(jksMagic)) || bytes.HasPrefix(s.data, []byte(jceksMagic)) {
-		return readJKS(s.data, s.password)
-	}
-	return readPKCS12(s.data, s.password)
+	return keystore.Read(s.data, s.password)
 }
 
 // pemBlocks returns the blocks of PEM text. Package encoding/pem needs line breaks, but a property that continues over
@@ -219,11 +209,11 @@ func pemCertificates(data []byte) (certificates [][]byte) {
 }
 
 // pemKey returns the first key, if there is one, with all certificates. PKCS#8 is the only form that Kafka accepts.
-func pemKey(data []byte) ([]entry, error) {
+func pemKey(data []byte) ([]keystore.Entry, error) {
 	for _, block := range pemBlocks(data) {
 		switch encrypted := block.Type == "ENCRYPTED PRIVATE KEY"; {
 		case encrypted, block.Type == "PRIVATE KEY":
-			return []entry{{key: block.Bytes, encrypted: encrypted, chain: pemCertificates(data)}}, nil
+			return []keystore.Entry{{Key: block.Bytes, Encrypted: encrypted, Chain: pemCertificates(data)}}, nil
 		case strings.HasSuffix(block.Type, "PRIVATE KEY"):
 			return nil, fmt.Errorf("its key is a %s, not one in PKCS#8: convert it with %s", block.Type, convertKey)
 		}

@@ -21,7 +21,7 @@
 // ssl.cipher.suites has only some of its suites, because Go would use all. If there is no stricter choice, as for the
 // JVM's revocation checks, a warning has the cause ErrNotEnforced.
 //
-// Package certpath verifies the certificates of peers, in both directions.
+// Package keystore decodes the binary stores. Package certpath verifies the certificates of peers, in both directions.
 //
 // A store is reloaded when its file or its settings have changed, and applies from the next connection on. There are no
 // session tickets, so each new connection is checked against the newest trust store. Open connections stay open. An

@@ -2,10 +2,8 @@ package security
 
 import (
 	"cmp"
-	"crypto"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/asn1"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,9 +12,8 @@ import (
 
 	"kstorage/internal/base/problem"
 	"kstorage/internal/security/certpath"
+	"kstorage/internal/security/keystore"
 )
-
-var errKeyPassword = errors.New("the password of its key is missing or wrong")
 
 // keyStore returns the private keys with their certificates, the preferred one first. nil: no key store is set.
 func keyStore(get Lookup, w *warnings) ([]tls.Certificate, error) {
@@ -31,7 +28,7 @@ func keyStore(get Lookup, w *warnings) ([]tls.Certificate, error) {
 	if s.source != "" {
 		s.cut = cmp.Or(s.cut, cutPEM(get, "ssl.keystore.certificate.chain"))
 	}
-	var entries []entry
+	var entries []keystore.Entry
 	if s.pem {
 		entries, err = pemKey(append(s.data, "\n"+chain...))
 	} else {
@@ -46,16 +43,18 @@ func keyStore(get Lookup, w *warnings) ([]tls.Certificate, error) {
 
 // keys returns the usable keys in the order in which Java tries them, so that a node has the principal that it has in
 // Kafka: RSA last, and otherwise as a HashMap orders the aliases.
-func (s *configuredStore) keys(entries []entry, password string, w *warnings) ([]tls.Certificate, error) {
-	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.key == nil })
-	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(hashBucket(a.alias), hashBucket(b.alias)) })
+func (s *configuredStore) keys(entries []keystore.Entry, password string, w *warnings) ([]tls.Certificate, error) {
+	entries = slices.DeleteFunc(entries, func(e keystore.Entry) bool { return e.Key == nil })
+	slices.SortStableFunc(entries, func(a, b keystore.Entry) int {
+		return cmp.Compare(hashBucket(a.Alias), hashBucket(b.Alias))
+	})
 	var keys, rsa []tls.Certificate
 	var failure error
 	for _, e := range entries {
-		switch c, err := e.certificate(cmp.Or(password, s.password), cmp.Or(s.password, nullPassword)); {
+		switch c, err := e.Certificate(cmp.Or(password, s.password), cmp.Or(s.password, keystore.NullPassword)); {
 		case err != nil:
 			failure = err
-			w.add(fmt.Sprintf("the key %q of ssl.keystore is not used: %v", e.alias, err), s.where, "")
+			w.add(fmt.Sprintf("the key %q of ssl.keystore is not used: %v", e.Alias, err), s.where, "")
 		case c.Leaf.PublicKeyAlgorithm == x509.RSA:
 			rsa = append(rsa, c)
 		default:
@@ -97,65 +96,4 @@ func hashBucket(alias string) uint32 {
 		h = 31*h + uint32(unit)
 	}
 	return (h ^ h>>16) % 16
-}
-
-// certificate returns the key of an entry with its chain. It tries each password in turn.
-func (e entry) certificate(passwords ...string) (c tls.Certificate, err error) {
-	for _, password := range passwords {
-		c.PrivateKey, err = e.privateKey(password)
-		if !errors.Is(err, errKeyPassword) {
-			break
-		}
-	}
-	if err != nil {
-		return c, err
-	}
-	if len(e.chain) == 0 {
-		return c, errors.New("it has no certificate for its key")
-	}
-	for i, der := range slices.Backward(e.chain) {
-		c.Leaf, err = x509.ParseCertificate(der)
-		if err != nil {
-			return c, fmt.Errorf("certificate %d: %w", i+1, err)
-		}
-	}
-	c.Certificate = e.chain
-	return c, matches(c.PrivateKey, c.Leaf)
-}
-
-func (e entry) privateKey(password string) (crypto.PrivateKey, error) {
-	if !e.encrypted {
-		return x509.ParsePKCS8PrivateKey(e.key)
-	}
-	var info struct { // RFC 5958
-		Algorithm algorithm
-		Data      []byte
-	}
-	if err := unmarshal(e.key, &info); err != nil {
-		return nil, err
-	}
-	plain, err := info.Algorithm.decrypt(info.Data, password)
-	if err != nil && !errors.Is(err, errPassword) {
-		return nil, err
-	}
-	if unmarshal(plain, new(struct {
-		Version   int
-		Algorithm asn1.RawValue
-	})) != nil { // a wrong password can yield valid padding
-		return nil, errKeyPassword
-	}
-	return x509.ParsePKCS8PrivateKey(plain)
-}
-
-// matches checks that the certificate is for the key.
-func matches(key crypto.PrivateKey, certificate *x509.Certificate) error {
-	signer, ok := key.(crypto.Signer)
-	if !ok {
-		return errors.New("its key cannot sign")
-	}
-	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
-	if !ok || !public.Equal(certificate.PublicKey) {
-		return errors.New("its first certificate does not match the key")
-	}
-	return nil
 }

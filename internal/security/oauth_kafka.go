@@ -16,6 +16,7 @@ import (
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/textfile"
+	"kstorage/internal/security/keystore"
 	"kstorage/internal/security/oauth"
 )
 
@@ -196,7 +197,7 @@ func (r *oauthReader) assertionKey() crypto.PrivateKey {
 	algorithm = cmp.Or(algorithm, "RS256")
 	key, err := readPrivateKey(path, passphrase)
 	switch {
-	case errors.Is(err, errKeyPassword):
+	case errors.Is(err, keystore.ErrKeyPassword):
 		r.fail("cannot use "+fileKey+": "+err.Error(), where, "check "+assertionPrefix+"private.key.passphrase")
 	case err != nil:
 		r.fail("cannot use "+fileKey+": "+disk.Reason(err), where, "name a PEM file with a key in PKCS#8")
@@ -224,9 +225,10 @@ func readPrivateKey(path, passphrase string) (crypto.PrivateKey, error) {
 	if len(entries) == 0 {
 		return nil, cmp.Or(err, errors.New("it has no private key"))
 	}
-	key, err := entries[0].privateKey(passphrase)
-	if err != nil && !errors.Is(err, errKeyPassword) && !errors.As(err, new(unsupportedAlgorithm)) {
-		return nil, errCorrupt // the errors of package x509 are about Go's types
+	key, err := entries[0].PrivateKey(passphrase)
+	isUnsupported := errors.As(err, new(keystore.UnsupportedAlgorithmError))
+	if err != nil && !errors.Is(err, keystore.ErrKeyPassword) && !isUnsupported {
+		return nil, keystore.ErrCorrupt // the errors of package x509 are about Go's types
 	}
 	return key, err
 }

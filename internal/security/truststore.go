@@ -3,6 +3,7 @@ package security
 import (
 	"cmp"
 	"crypto/x509"
+	"encoding/asn1"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/security/certpath"
+	"kstorage/internal/security/keystore"
 )
 
 // trustStore returns the trusted certificates and where they come from, nil if no trust store is set.
@@ -25,7 +27,7 @@ func trustStore(get Lookup, w *warnings) (roots *certpath.Anchors, where string,
 	if err != nil {
 		return nil, "", s.failed(err)
 	}
-	if !slices.ContainsFunc(entries, func(e entry) bool { return len(e.chain) == 1 }) {
+	if !slices.ContainsFunc(entries, func(e keystore.Entry) bool { return len(e.Chain) == 1 }) {
 		w.add("the trust store has a CA only in the chain of a key, where it is not trusted, as in Kafka", s.where,
 			"add it with keytool -importcert")
 	}
@@ -45,17 +47,17 @@ func CheckTrustFile(get Lookup) error {
 }
 
 // anchors trusts the first certificate of each entry, as Java does. A bundle of CAs may have some that Go cannot read.
-func (s *configuredStore) anchors(entries []entry, w *warnings) (*certpath.Anchors, error) {
+func (s *configuredStore) anchors(entries []keystore.Entry, w *warnings) (*certpath.Anchors, error) {
 	var trusted []*x509.Certificate
 	var failure error
 	for i, e := range entries {
-		if len(e.chain) == 0 {
+		if len(e.Chain) == 0 {
 			continue
 		}
-		if unmarshal(e.chain[0], new(struct{})) != nil {
-			return nil, s.failed(fmt.Errorf("certificate %d: %w", i+1, errCorrupt))
+		if _, err := asn1.Unmarshal(e.Chain[0], new(struct{})); err != nil {
+			return nil, s.failed(fmt.Errorf("certificate %d: %w", i+1, keystore.ErrCorrupt))
 		}
-		c, err := x509.ParseCertificate(e.chain[0])
+		c, err := x509.ParseCertificate(e.Chain[0])
 		if err != nil {
 			failure = fmt.Errorf("certificate %d: %w", i+1, err)
 			w.add("a certificate of the trust store is not used: "+failure.Error(), s.where, "")

@@ -1,4 +1,4 @@
-package security
+package keystore
 
 import (
 	"bytes"
@@ -51,7 +51,7 @@ type macData struct {
 }
 
 // readPKCS12 reads a store. As in Java, its integrity is checked if it has a MAC and there is a password.
-func readPKCS12(data []byte, password string) ([]entry, error) {
+func readPKCS12(data []byte, password string) ([]Entry, error) {
 	var file struct {
 		Version int
 		Content bag
@@ -68,8 +68,8 @@ func readPKCS12(data []byte, password string) ([]entry, error) {
 		if err := file.MAC.verify(body, password); err != nil {
 			return nil, err
 		}
-	case file.MAC.verify(body, nullPassword) == nil:
-		password = nullPassword
+	case file.MAC.verify(body, NullPassword) == nil:
+		password = NullPassword
 	}
 	if err := unmarshal(body, &parts); err != nil {
 		return nil, err
@@ -98,7 +98,7 @@ func (m macData) verify(body []byte, password string) error {
 	case scheme.Derivation.ID != nil:
 		key, err = scheme.Derivation.pbkdf2(password, 0)
 	case m.Iterations < 1 || m.Iterations > maxIterations:
-		err = errCorrupt
+		err = ErrCorrupt
 	default:
 		key = salting{m.Salt, m.Iterations}.pkcs12Key(newHash, password, forMAC, newHash().Size())
 	}
@@ -108,7 +108,7 @@ func (m macData) verify(body []byte, password string) error {
 	mac := hmac.New(newHash, key)
 	mac.Write(body)
 	if !hmac.Equal(mac.Sum(nil), m.Digest.Sum) {
-		return errPassword
+		return ErrPassword
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ type baggedCertificate struct {
 }
 
 // entriesOf returns the entries that keytool lists, without secret keys.
-func entriesOf(bags []bag) (entries []entry, err error) {
+func entriesOf(bags []bag) (entries []Entry, err error) {
 	var certificates []baggedCertificate
 	for _, b := range bags {
 		if b.Type.String() != certificateBag {
@@ -154,17 +154,17 @@ func entriesOf(bags []bag) (entries []entry, err error) {
 		var inner bag
 		var der []byte
 		if unmarshal(b.Value.Bytes, &inner) != nil || unmarshal(inner.Value.Bytes, &der) != nil {
-			return nil, errCorrupt
+			return nil, ErrCorrupt
 		}
 		certificates = append(certificates, baggedCertificate{b, der})
 		if b.attribute(trustedAttribute) != nil {
-			entries = append(entries, entry{chain: [][]byte{der}})
+			entries = append(entries, Entry{Chain: [][]byte{der}})
 		}
 	}
 	for _, b := range bags {
 		if kind := b.Type.String(); kind == keyBag || kind == encryptedKeyBag {
-			e := entry{key: b.Value.Bytes, encrypted: kind == encryptedKeyBag, chain: chainOf(b, certificates)}
-			unmarshal(b.attribute(aliasAttribute), &e.alias) // it may have none
+			e := Entry{Key: b.Value.Bytes, Encrypted: kind == encryptedKeyBag, Chain: chainOf(b, certificates)}
+			unmarshal(b.attribute(aliasAttribute), &e.Alias) // it may have none
 			entries = append(entries, e)
 		}
 	}

@@ -1,4 +1,4 @@
-package security
+package keystore
 
 import (
 	"bytes"
@@ -28,7 +28,7 @@ const (
 var errJKS = errors.New("the JKS store is corrupt")
 
 // readJKS reads a store. Without a password it cannot check the integrity of the store.
-func readJKS(data []byte, password string) ([]entry, error) {
+func readJKS(data []byte, password string) ([]Entry, error) {
 	if len(data) < sha1.Size {
 		return nil, errJKS
 	}
@@ -38,15 +38,15 @@ func readJKS(data []byte, password string) ([]entry, error) {
 	field := func() []byte { return r.Span(int(r.Int32())) }
 	r.Span(len(jksMagic))
 	version := r.Uint32()
-	var entries []entry
+	var entries []Entry
 	for count := r.Uint32(); count > 0 && r.Ok(); count-- {
 		tag := r.Uint32()
-		e := entry{alias: text()}
+		e := Entry{Alias: text()}
 		r.Int64() // the time
 		certificates := uint32(1)
 		switch tag {
 		case jksKeyTag:
-			e.key, e.encrypted = field(), true
+			e.Key, e.Encrypted = field(), true
 			certificates = r.Uint32()
 		case jksCertTag:
 		default:
@@ -56,7 +56,7 @@ func readJKS(data []byte, password string) ([]entry, error) {
 			if version > 1 {
 				text()
 			}
-			e.chain = append(e.chain, field())
+			e.Chain = append(e.Chain, field())
 		}
 		entries = append(entries, e)
 	}
@@ -65,7 +65,7 @@ func readJKS(data []byte, password string) ([]entry, error) {
 	}
 	want := sha1.Sum(append(append(utf16Bytes(password), "Mighty Aphrodite"...), body...))
 	if password != "" && !bytes.Equal(want[:], sum) {
-		return nil, errPassword
+		return nil, ErrPassword
 	}
 	return entries, nil
 }
@@ -88,7 +88,7 @@ func decryptJKS(encrypted []byte, password string) ([]byte, error) {
 		plain[i] = masked[i] ^ hash[i%sha1.Size]
 	}
 	if want := sha1.Sum(append(bytes.Clone(secret), plain...)); !bytes.Equal(want[:], sum) {
-		return nil, errPassword
+		return nil, ErrPassword
 	}
 	return plain, nil
 }

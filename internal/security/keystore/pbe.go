@@ -1,4 +1,4 @@
-package security
+package keystore
 
 import (
 	"bytes"
@@ -13,7 +13,6 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/asn1"
-	"errors"
 	"fmt"
 	"hash"
 	"slices"
@@ -37,21 +36,16 @@ const (
 // maxIterations limits the time that a corrupt key can take to some seconds.
 const maxIterations = 1 << 24
 
-var (
-	errPassword = errors.New("the password is missing or wrong")
-	errCorrupt  = errors.New("it is corrupt")
-)
-
 // algorithm is an AlgorithmIdentifier.
 type algorithm struct {
 	ID         asn1.ObjectIdentifier
 	Parameters asn1.RawValue `asn1:"optional"`
 }
 
-// unsupportedAlgorithm is an error with the object identifier.
-type unsupportedAlgorithm string
+// UnsupportedAlgorithmError has the object identifier of an algorithm that this package lacks.
+type UnsupportedAlgorithmError string
 
-func (u unsupportedAlgorithm) Error() string {
+func (u UnsupportedAlgorithmError) Error() string {
 	return fmt.Sprintf("it is protected with algorithm %s, which is not supported", string(u))
 }
 
@@ -73,18 +67,18 @@ func (a algorithm) hash() (func() hash.Hash, error) {
 	case "2.16.840.1.101.3.4.2.6", "1.2.840.113549.2.13":
 		return sha512.New512_256, nil
 	}
-	return nil, unsupportedAlgorithm(a.ID.String())
+	return nil, UnsupportedAlgorithmError(a.ID.String())
 }
 
 // unmarshal hides the errors of package asn1, which are about Go's types.
 func unmarshal[T any](der []byte, target *T) error {
 	if _, err := asn1.Unmarshal(der, target); err != nil {
-		return errCorrupt
+		return ErrCorrupt
 	}
 	return nil
 }
 
-// decrypt returns errPassword if it detects a wrong password.
+// decrypt returns ErrPassword if it detects a wrong password.
 func (a algorithm) decrypt(data []byte, password string) ([]byte, error) {
 	id := a.ID.String()
 	switch id {
@@ -95,7 +89,7 @@ func (a algorithm) decrypt(data []byte, password string) ([]byte, error) {
 	}
 	var s salting
 	if unmarshal(a.Parameters.FullBytes, &s) != nil || s.Iterations < 1 || s.Iterations > maxIterations {
-		return nil, errCorrupt
+		return nil, ErrCorrupt
 	}
 	sizeBytes := map[string]int{pbeRC4: 16, pbeShortRC4: 5, pbe3DES: 24, pbeRC2: 16, pbeShortRC2: 5}[id]
 	key := s.pkcs12Key(sha1.New, password, forKey, sizeBytes)
@@ -114,7 +108,7 @@ func (a algorithm) decrypt(data []byte, password string) ([]byte, error) {
 		key = append(s.repeat(md5.New(), s.Salt[:half], secret), s.repeat(md5.New(), s.Salt[half:], secret)...)
 		return decryptCBC(des.NewTripleDESCipher, key[:24], key[24:], data)
 	}
-	return nil, unsupportedAlgorithm(id)
+	return nil, UnsupportedAlgorithmError(id)
 }
 
 func (a algorithm) decryptPBES2(data []byte, password string) ([]byte, error) {
@@ -125,7 +119,7 @@ func (a algorithm) decryptPBES2(data []byte, password string) ([]byte, error) {
 	const aesCBC = "2.16.840.1.101.3.4.1."
 	sizeBytes, ok := map[string]int{aesCBC + "2": 16, aesCBC + "22": 24, aesCBC + "42": 32}[scheme.Encryption.ID.String()]
 	if !ok {
-		return nil, unsupportedAlgorithm(scheme.Encryption.ID.String())
+		return nil, UnsupportedAlgorithmError(scheme.Encryption.ID.String())
 	}
 	key, err := scheme.Derivation.pbkdf2(password, sizeBytes)
 	if err != nil {
@@ -137,7 +131,7 @@ func (a algorithm) decryptPBES2(data []byte, password string) ([]byte, error) {
 // pbkdf2 derives a key. If sizeBytes is 0, the parameters have its size.
 func (a algorithm) pbkdf2(password string, sizeBytes int) ([]byte, error) {
 	if a.ID.String() != pbkdf2OID {
-		return nil, unsupportedAlgorithm(a.ID.String())
+		return nil, UnsupportedAlgorithmError(a.ID.String())
 	}
 	var p struct {
 		Salt       []byte
@@ -148,7 +142,7 @@ func (a algorithm) pbkdf2(password string, sizeBytes int) ([]byte, error) {
 	err := unmarshal(a.Parameters.FullBytes, &p)
 	sizeBytes = cmp.Or(sizeBytes, p.SizeBytes)
 	if err != nil || p.Iterations < 1 || p.Iterations > maxIterations || sizeBytes < 16 || sizeBytes > sha512.Size {
-		return nil, errCorrupt
+		return nil, ErrCorrupt
 	}
 	newHash, err := p.HMAC.hash()
 	if err != nil {
@@ -160,14 +154,14 @@ func (a algorithm) pbkdf2(password string, sizeBytes int) ([]byte, error) {
 func decryptCBC(newCipher func([]byte) (cipher.Block, error), key, iv, data []byte) ([]byte, error) {
 	block, err := newCipher(key)
 	if err != nil || len(iv) != block.BlockSize() || len(data) == 0 || len(data)%len(iv) != 0 {
-		return nil, errCorrupt
+		return nil, ErrCorrupt
 	}
 	plain := make([]byte, len(data))
 	cipher.NewCBCDecrypter(block, iv).CryptBlocks(plain, data)
 	padding := plain[len(plain)-1]
 	plain, ok := bytes.CutSuffix(plain, bytes.Repeat([]byte{padding}, int(padding)))
 	if !ok || padding == 0 {
-		return nil, errPassword
+		return nil, ErrPassword
 	}
 	return plain, nil
 }
@@ -207,8 +201,8 @@ const (
 	forMAC
 )
 
-// nullPassword stands for the empty password of those tools that encode it without a terminator.
-const nullPassword = "\x00"
+// NullPassword stands for the empty password of those tools that encode it without a terminator.
+const NullPassword = "\x00"
 
 // pkcs12Key is the key derivation of RFC 7292, appendix B.2.
 func (s salting) pkcs12Key(newHash func() hash.Hash, password string, purpose byte, sizeBytes int) []byte {
@@ -222,7 +216,7 @@ func (s salting) pkcs12Key(newHash func() hash.Hash, password string, purpose by
 		return blocks
 	}
 	input := slices.Concat(fill([]byte{purpose}), fill(s.Salt))
-	if password != nullPassword {
+	if password != NullPassword {
 		input = append(input, fill(utf16Bytes(password+"\x00"))...)
 	}
 	var key []byte

@@ -1,4 +1,4 @@
-package security
+package keystore
 
 import (
 	"crypto/cipher"
