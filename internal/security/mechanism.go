@@ -33,7 +33,7 @@ func (c *Client) ExplainRejection(session sasl.Session, err error) (fix string, 
 	}
 	if c.unreplaced != "" {
 		cause := "probably because a reference in the " + c.unreplaced + " was not replaced"
-		return fixUnreplaced("this command"), fmt.Errorf("%w (%s)", err, cause)
+		return problem.FixUnreplaced("this command"), fmt.Errorf("%w (%s)", err, cause)
 	}
 	if javaprops.IsMisreadUTF8(c.user) || javaprops.IsMisreadUTF8(c.password()) {
 		return "", fmt.Errorf("%w (the credentials look like UTF-8, but %s)", err, javaprops.Latin1Advice)

@@ -77,9 +77,3 @@ func (isPlaceholder IsPlaceholder) refuse(modules []loginModule, where string, g
 	p.AddFix("if that text is meant as the password, choose another password")
 	return p
 }
-
-// fixUnreplaced is the way out for the process that has read a reference.
-func fixUnreplaced(process string) string {
-	return "give " + process + " the variable or the file that the reference names\n" +
-		`if it has that already, see "If a reference is not replaced" in docs/configuration.md`
-}

@@ -169,7 +169,7 @@ func (s *Server) readMechanism(name string, get Lookup, isPlaceholder IsPlacehol
 	modules, where, err := newJAASLine(enabledKey, name).read(get)
 	if name == "PLAIN" {
 		s.passwords = readPasswords(modules)
-		err = errors.Join(err, isPlaceholder.refuse(modules, where, get, fixUnreplaced("the node")))
+		err = errors.Join(err, isPlaceholder.refuse(modules, where, get, problem.FixUnreplaced("the node")))
 	}
 	lifetimeKey := "connections.max.reauth.ms"
 	if own := strings.ToLower(name) + "." + lifetimeKey; isSet(get, own) {

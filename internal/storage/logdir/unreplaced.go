@@ -25,8 +25,7 @@ func RefuseUnreplacedFor(use string, conf *config.Config) error {
 			problems = append(problems, &problem.Problem{
 				What:  fmt.Sprintf("cannot %s %q, because a reference in its name was not replaced", use, dir.Path),
 				Where: conf.DirectorySource(dir.Path),
-				Fix: "give this command the variable or the file that the reference names\n" +
-					`if it has that already, see "If a reference is not replaced" in docs/configuration.md`,
+				Fix:   problem.FixUnreplaced("this command"),
 			})
 		}
 	}
