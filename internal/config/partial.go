@@ -29,35 +29,6 @@ func (l *loader) withoutInvalid(rest *loader) *Config {
 	return c
 }
 
-// PartialSecurity is Config.Security for a result of ParsePartly.
-type PartialSecurity struct {
-	conf     *Config
-	listener string
-	missed   bool
-}
-
-// PartialSecurity returns the TLS and SASL settings of a listener.
-func (c *Config) PartialSecurity(listener string) *PartialSecurity {
-	return &PartialSecurity{conf: c, listener: listener}
-}
-
-// Lookup is a security.Lookup. With a valid configuration, it is safe for concurrent use.
-func (s *PartialSecurity) Lookup(key string) (value, where string, ok bool) {
-	if slices.Contains(s.conf.leftOut, key) || slices.Contains(s.conf.leftOut, listenerPrefix(s.listener)+key) {
-		s.missed = true
-	}
-	return s.conf.Security(s.listener)(key)
-}
-
-// Checked returns the error of a reader that has used Lookup. It returns nil if that reader has asked for an invalid
-// setting, because it took that setting for absent, and would report faults that the file does not have.
-func (s *PartialSecurity) Checked(err error) error {
-	if s.missed {
-		return nil
-	}
-	return err
-}
-
 // TopicChecks yields the name of each topic setting, and a function that checks the type and range of a value.
 func TopicChecks() iter.Seq2[string, func(value string) error] {
 	return func(yield func(string, func(string) error) bool) {

@@ -212,9 +212,9 @@ func (r *settingsReader) refuseUnsupported() {
 
 // client returns the TLS and SASL settings with which this node connects to a listener of other nodes.
 func (r *settingsReader) client(listener, mechanismKey string) *security.Client {
-	own := r.PartialSecurity(listener)
+	own := r.TrackSecurity(listener)
 	c, err := security.ReadClient(r.Protocols[listener], mechanismKey, own.Lookup)
-	r.errs = errors.Join(r.errs, own.Checked(err))
+	r.errs = errors.Join(r.errs, own.UnlessFollowUp(err))
 	c.Suspect(r.IsPlaceholder)
 	return c
 }
@@ -238,9 +238,9 @@ func (r *settingsReader) port(key string, l config.Listener) uint16 {
 func (r *settingsReader) listeners(users security.Users) []listen {
 	var out []listen
 	for _, l := range r.Listeners {
-		own := r.PartialSecurity(l.Name)
+		own := r.TrackSecurity(l.Name)
 		protection, err := security.ReadNodeServer(r.Protocols[l.Name], own.Lookup, users, r.IsPlaceholder)
-		r.errs = errors.Join(r.errs, own.Checked(err))
+		r.errs = errors.Join(r.errs, own.UnlessFollowUp(err))
 		isController := slices.Contains(r.ControllerListenerNames, l.Name)
 		out = append(out, listen{l.Name, l.Host, r.port("listeners", l), isController, protection})
 	}
