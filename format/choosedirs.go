@@ -80,7 +80,7 @@ func (p *planner) lacksProperties(dir string) bool {
 // runsKafka reports whether the caller or the files show that the server is Kafka. Only Kafka stores partitions.
 func (p *planner) runsKafka() bool {
 	expected := p.options.Kafka
-	return expected >= KafkaLikely || (expected == KafkaPossible && logdir.HasPartitions(p.disk, p.ensemble))
+	return expected >= KafkaLikely || (expected >= KafkaAssumed && logdir.HasPartitions(p.disk, p.ensemble))
 }
 
 // refuseEmpty refuses a directory without meta.properties if formatting it would do harm.

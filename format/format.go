@@ -104,7 +104,7 @@ type Options struct {
 	Features []features.Level         // --feature: levels other than those of the release
 	Scram    []ScramArgument          // --add-scram: the first users
 
-	// The next five fields describe the server that will use the files. Most programs set only Server, or none.
+	// The next four fields describe the server that will use the files. Most programs set only Server, or none.
 
 	// Server is the server's release, from features.ParseRelease; nil for Kafka 4.4 or newer, and for kstorage.
 	Server *features.Release
@@ -116,9 +116,6 @@ type Options struct {
 	UnknownServer bool
 	// Kafka decides what New does about files and directories with which no release of Kafka starts.
 	Kafka KafkaExpectation
-	// KafkaAssumed says that nothing names Kafka as the server, so that KafkaPossible is only the caller's default. A node
-	// that has run at features.KIP1262 then gets no warning, because its server is kstorage.
-	KafkaAssumed bool
 
 	// Rewrite, with IgnoreFormatted, replaces bootstrap metadata that is too new for Server, on a node that has never
 	// run. New refuses such a node if that would not help. Without Rewrite, it only warns.

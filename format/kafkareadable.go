@@ -23,12 +23,15 @@ import (
 // node would have either after Apply.
 //
 // Kafka also stops at a data directory without meta.properties. If New cannot format such a directory, it returns a
-// *DirError from KafkaLikely on, and with KafkaPossible if the node has partitions. Otherwise it skips the directory.
+// *DirError for KafkaLikely and KafkaCertain. For KafkaAssumed and KafkaPossible, it does so only if the node has
+// partitions. Otherwise it skips the directory.
 type KafkaExpectation int
 
-// The expectations, in ascending order.
+// The expectations, in ascending order. KafkaAssumed is for a caller that has no sign of Kafka, and expects it only
+// because most servers are Kafka. KafkaPossible is for one that has a sign, such as an installed Kafka.
 const (
 	KafkaUnexpected KafkaExpectation = iota // New does not look for such files
+	KafkaAssumed                            // New warns, unless the node has run at features.KIP1262, which Kafka cannot
 	KafkaPossible                           // New warns
 	KafkaLikely                             // New refuses a node that has never run; kstorage has run any other one
 	KafkaCertain                            // New refuses
@@ -42,8 +45,7 @@ func (p *planner) checkKafkaReads() error {
 	}
 	p.warnOfSpecialFiles()
 	what := p.findUnreadable()
-	onlyAssumed := expected == KafkaPossible && p.options.KafkaAssumed
-	if what == "" || (onlyAssumed && p.hasRunWithClusterID()) {
+	if what == "" || (expected == KafkaAssumed && p.hasRunWithClusterID()) {
 		return nil
 	}
 	isUnused := p.hasNeverRun()

@@ -57,7 +57,6 @@ func TestFilesThatKafkaCannotRead(t *testing.T) {
 	ours := atLevel(features.KIP1262)
 	wrong := refused(WrongServer)
 	upgraded := files{firstSegment: dataBatch(level(features.KIP1262), snapshot.ClusterID(storedID))}
-	assumed := func(o *Options) { o.KafkaAssumed = true }
 	verdicts{
 		"a new node":       {accepted, node{change: certain}},
 		"a formatted node": {accepted, node{first: defaults, change: certain}},
@@ -66,7 +65,7 @@ func TestFilesThatKafkaCannotRead(t *testing.T) {
 			node{files: files{"/d1/meta.properties": v2Learned}, change: all(asBroker, certain)}},
 		"a new proposal":         {wrong, node{change: all(ours, certain)}},
 		"Kafka is only possible": {accepted, node{change: all(ours, expecting(KafkaPossible))}},
-		"an id in the log":       {wrong, node{first: defaults, files: upgraded, change: all(certain, assumed)}},
+		"an id in the log":       {wrong, node{first: defaults, files: upgraded, change: certain}},
 		"version 2 that this run converts": {accepted,
 			node{first: all(asBroker, withoutID), change: all(asBroker, certain)}},
 		"a proposal that this run replaces": {accepted,
@@ -120,7 +119,10 @@ func TestKafkaIsOnlyAssumed(t *testing.T) {
 		"it has run at a level of Kafka": {
 			node{files: files{"/d1/meta.properties": v2Learned, firstSegment: dataBatch(level(33))}}, true, true},
 	} {
-		c.change = all(expecting(KafkaPossible), func(o *Options) { o.KafkaAssumed = c.assumed })
+		c.change = expecting(KafkaPossible)
+		if c.assumed {
+			c.change = expecting(KafkaAssumed)
+		}
 		if p := c.mustPlan(t); (p.Warnings != nil) != c.warns {
 			t.Errorf("%s: got %q", name, p.Warnings)
 		}

@@ -160,6 +160,8 @@ func TestUnusableDirectoryForKafka(t *testing.T) {
 		refuses bool
 	}{
 		{KafkaUnexpected, "orders-0/", false},
+		{KafkaAssumed, "meta.properties.bak-20261229", false},
+		{KafkaAssumed, "orders-0/", true},
 		{KafkaPossible, "meta.properties.bak-20261229", false},
 		{KafkaPossible, "orders-0/", true},
 		{KafkaLikely, "notes", true},
