@@ -20,7 +20,7 @@ const (
 )
 
 // TestAutoCleanedReplica deletes old files of a stopped broker, and follows "If a partition has lost
-// partition.metadata" in docs/replace-a-disk.md.
+// partition.metadata" in docs/repair-a-partition.md.
 func TestAutoCleanedReplica(t *testing.T) {
 	t.Parallel()
 	for _, r := range testedReleases(t) {

@@ -13,8 +13,8 @@ import (
 )
 
 // TestMoveFromFailingDisk moves the last replica in sync to a new disk, with one wrong byte in an old segment. It
-// follows "Move a partition by hand" and "Restore a saved replica" in docs/replace-a-disk.md. The sweep restores the
-// original in place of the saved replica.
+// follows "Move a partition by hand" and "Restore a saved replica" in docs/repair-a-partition.md. The sweep restores
+// the original in place of the saved replica.
 func TestMoveFromFailingDisk(t *testing.T) {
 	t.Parallel()
 	for _, r := range testedReleases(t) {
@@ -60,7 +60,7 @@ func moveAndCut(t *testing.T, r *release) brokerPair {
 }
 
 // TestRestoreOfOldRecords lets a replica lead that has lost its old segments, and then follows "Restore a saved
-// replica" in docs/replace-a-disk.md. The topic trimmed has lost its old records to kafka-delete-records.sh.
+// replica" in docs/repair-a-partition.md. The topic trimmed has lost its old records to kafka-delete-records.sh.
 func TestRestoreOfOldRecords(t *testing.T) {
 	t.Parallel()
 	for _, r := range testedReleases(t) {
@@ -100,7 +100,7 @@ func TestRestoreOfOldRecords(t *testing.T) {
 
 // restore follows "Restore a saved replica" for topics whose copies are in the directory saved.
 func (p brokerPair) restore(saved string, topics ...string) {
-	steps := numberedSteps(p.t, "replace-a-disk.md", "Restore a saved replica")
+	steps := numberedSteps(p.t, "repair-a-partition.md", "Restore a saved replica")
 	for _, n := range p.both() {
 		n.stop()
 	}

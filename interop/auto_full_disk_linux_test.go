@@ -20,7 +20,7 @@ import (
 )
 
 // TestFullDisk fills one of two disks of a Kafka broker, and follows "Move a partition by hand" in
-// docs/replace-a-disk.md. Kafka does not close the partitions of a failed disk.
+// docs/repair-a-partition.md. Kafka does not close the partitions of a failed disk.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	namespaces.Require(t)

@@ -20,7 +20,7 @@ import (
 
 // TestRootRepairsOnAFullDisk gives a broker a partition that was copied from a failing disk: it is unclosed, has a
 // corrupt batch, and lacks partition.metadata. Root repairs it on a full disk, and Kafka runs as another user. The test
-// then follows "Read saved records" in docs/replace-a-disk.md.
+// then follows "Read saved records" in docs/repair-a-partition.md.
 func TestRootRepairsOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	namespaces.Require(t)

@@ -27,7 +27,7 @@ const (
 var printedAcceptance = regexp.MustCompile(`kstorage format .*--accept-lost-replicas.*`)
 
 // TestAutoTieredOnlyReplica takes the only data disk of a broker, and then each way out in "If a tiered partition has
-// lost all replicas" of docs/replace-a-disk.md. Each topic has the offsets below 50 in remote storage.
+// lost all replicas" of docs/tiered-storage.md. Each topic has the offsets below 50 in remote storage.
 func TestAutoTieredOnlyReplica(t *testing.T) {
 	t.Parallel()
 	const reason = ".*" + deletesRemote + "given-up-0, orders-0, payments-0"
@@ -205,7 +205,7 @@ func (n *relaidNode) fillInTransaction(topic string, begin, end int) {
 func (n *relaidNode) rebuild(topic string, remote remoteStorage, intact *relaidNode) {
 	t := n.t
 	t.Helper()
-	steps := numberedSteps(t, "replace-a-disk.md", rebuildHeading)
+	steps := numberedSteps(t, "tiered-storage.md", rebuildHeading)
 	intact.shell(intact.localize(steps[2][0], topic, "/var/lib/kafka", "m"))
 	saved := readFile(t, filepath.Join(intact.dir(), "topics.txt"))
 	dir := glob(t, n.dir(), "d?")[0]
@@ -248,7 +248,7 @@ func (n *relaidNode) formatRebuilt(intact *relaidNode) *server {
 	n.t.Helper()
 	properties := readFile(n.t, filepath.Join(intact.dir(), "m", "meta.properties"))
 	id := regexp.MustCompile(`(?m)^cluster\.id=(.*)$`).FindStringSubmatch(properties)[1]
-	step := numberedSteps(n.t, "replace-a-disk.md", rebuildHeading)[5][0]
+	step := numberedSteps(n.t, "tiered-storage.md", rebuildHeading)[5][0]
 	cmd := exec.Command("sh", "-c", n.localize(step, "", " ID", " "+id))
 	cmd.Dir = n.dir()
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
@@ -263,7 +263,7 @@ func (s *server) requireSuccess(t *testing.T) {
 	}
 }
 
-// electPreferred gives leaders to the partitions that are offline after a start on a new disk, as in "A broker".
+// electPreferred follows "If a partition stays offline" in docs/replace-a-disk.md, after a start on a new disk.
 func (n *relaidNode) electPreferred() {
 	n.t.Helper()
 	n.cluster().tool(n.t, electionTool, "--election-type preferred --all-topic-partitions")

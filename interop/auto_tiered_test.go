@@ -16,7 +16,7 @@ import (
 )
 
 // TestAutoTieredPartitionWithoutEpochs deletes partition.metadata and the leader epochs of tiered partitions, and takes
-// each way out in "If a tiered partition has lost its leader epochs" of docs/replace-a-disk.md.
+// each way out in "If a tiered partition has lost its leader epochs" of docs/tiered-storage.md.
 func TestAutoTieredPartitionWithoutEpochs(t *testing.T) {
 	t.Parallel()
 	p := startTieredPair(t)
@@ -139,12 +139,10 @@ func TestAutoTieredCorruptEpochs(t *testing.T) {
 
 // stepsForLostEpochs returns the commands of "If a tiered partition has lost its leader epochs", by step.
 func stepsForLostEpochs(t *testing.T) [][]string {
-	const last = 4
-	steps := numberedSteps(t, "replace-a-disk.md", "If a partition has lost `partition.metadata`")
-	return steps[len(steps)-last-1:] // that subsection ends the section
+	return numberedSteps(t, "tiered-storage.md", "If a tiered partition has lost its leader epochs")
 }
 
-// downloadEpochs does steps 1 and 2 of that subsection on the first broker, for a topic with so many remote segments.
+// downloadEpochs does steps 1 and 2 of that section on the first broker, for a topic with so many remote segments.
 func (p tieredPair) downloadEpochs(topic string, segments int) {
 	n, steps := p.first, stepsForLostEpochs(p.t)
 	n.shell(n.localize(steps[1][0], topic))

@@ -17,7 +17,7 @@ import (
 const consumerGroupsTool = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
 
 // TestElectNoEmptyTieredReplica takes the follower's replicas, and then the leader's disk. The follower runs empty.
-// Each topic then takes another way out of "If a tiered partition has lost all replicas" in docs/replace-a-disk.md.
+// Each topic then takes another way out of "If a tiered partition has lost all replicas" in docs/tiered-storage.md.
 func TestElectNoEmptyTieredReplica(t *testing.T) {
 	t.Parallel()
 	p := startTieredPair(t)
@@ -109,11 +109,11 @@ func (p tieredPair) loseFollowerFirst(topics ...string) string {
 	return printedPlan.FindString(held.wait(p.t, printedPlan.String()))
 }
 
-// runKafkaTool runs the command of replace-a-disk.md that calls a script of Kafka, and has some words. replacements has
+// runKafkaTool runs the command of tiered-storage.md that calls a script of Kafka, and has some words. replacements has
 // pairs of an old and a new text.
 func (n *relaidNode) runKafkaTool(class, script, words string, replacements ...string) {
 	n.t.Helper()
-	page := strings.ReplaceAll(readFile(n.t, "../docs/replace-a-disk.md"), "\\\n", "")
+	page := strings.ReplaceAll(readFile(n.t, "../docs/tiered-storage.md"), "\\\n", "")
 	shown := regexp.MustCompile(`(?m)^ +` + script + ` --bootstrap-server \S+ (.*` + words + `.*)$`)
 	arguments := shown.FindStringSubmatch(page)
 	if arguments == nil {

@@ -11,7 +11,7 @@ const futureOfA = "d2/a-0.0123456789abcdef0123456789abcdef-future"
 
 const blockedFuture = `error\na partition is in the same log directory as its -future copy[^\n]*\n` +
 	`if another broker leads the [^\n]* move the copy out of all log directories: [^\n]*/` + futureOfA + `'?\n` +
-	`otherwise see "If a partition is beside its -future copy" in docs/format-auto.md\nkeep what you move`
+	`otherwise see "If a partition is beside its -future copy" in docs/repair-a-partition.md\nkeep what you move`
 
 func TestAdviceCoversAnInterruptedMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -16,7 +16,7 @@ const (
 	combinedRoles = "process.roles=broker,controller\nlisteners=PLAINTEXT://n1:9092,C://n1:9093"
 
 	segmentsOfB = `without a replica, Kafka would delete all remote segments of b-0\. To keep them, see "If a tiered ` +
-		`partition has lost all replicas" in docs/replace-a-disk.md\n`
+		`partition has lost all replicas" in docs/tiered-storage.md\n`
 	mountFirst     = `check that all disks are mounted and in log.dirs[^\n]*\n`
 	giveUpSegments = `only to give up the remote segments too, run: [^\n]*--accept-lost-replicas\na run that waits [^\n]*`
 	waitsForTiered = `error.*the replicas of broker 1, [^\n]* Kafka would delete all remote segments of b-0\n`
@@ -330,7 +330,7 @@ func TestTieredPartitionHasLostOnlyItsEpochs(t *testing.T) {
 	const (
 		refused = `error\n[^\n]*would delete the remote segments[^\n]* lack leader-epoch-checkpoint: b-0\n`
 		move    = `if kafka-topics.sh [^\n]*move it out of all log directories[^\n]*\notherwise `
-		page    = `follow "If a tiered partition has lost its leader epochs" in docs/replace-a-disk.md$`
+		page    = `follow "If a tiered partition has lost its leader epochs" in docs/tiered-storage.md$`
 
 		highWatermarks = "d2/" + highWatermarksName
 	)

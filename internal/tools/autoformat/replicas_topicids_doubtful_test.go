@@ -285,7 +285,7 @@ func TestTieredPartitionWithoutItsEpochs(t *testing.T) {
 	const (
 		refused = `error\ncannot write the topic ids[^\n]* also lack leader-epoch-checkpoint: b-0\n`
 		start   = `if these partitions are intact [^\n]*\notherwise `
-		files   = `copy the leader epochs [^\n]*\nonly if there is no remote segment[^\n]*\n[^\n]*replace-a-disk.md$`
+		files   = `copy the leader epochs [^\n]*\nonly if there is no remote segment[^\n]*\n[^\n]*tiered-storage.md$`
 	)
 	for _, c := range []struct {
 		name     string

@@ -22,7 +22,7 @@ func Files(path string) ([]string, error) {
 	if logdir.IsSavedName(filepath.Base(path)) { // as a part of the metadata log, it would look corrupt
 		return nil, &problem.Problem{
 			What: path + " has records of a topic, and no metadata",
-			Fix:  `see "Read saved records" in docs/replace-a-disk.md`,
+			Fix:  `see "Read saved records" in docs/repair-a-partition.md`,
 		}
 	}
 	if !isDirectory(path) {

@@ -14,7 +14,7 @@ import (
 // TieredKey is the setting with which a topic has segments in remote storage.
 const TieredKey = "remote.storage.enable"
 
-const rebuildSteps = `"If a tiered partition has lost all replicas" in docs/replace-a-disk.md`
+const rebuildSteps = `"If a tiered partition has lost all replicas" in docs/tiered-storage.md`
 
 // maxTieredNames is far above shownNames, because the operator must act on each of these partitions.
 const maxTieredNames = 2000
@@ -52,8 +52,8 @@ func (p Plan) rebuildAdvice() (advice string) {
 			tiered.tieredNames(), rebuildSteps)
 	}
 	if len(p.whereTiered(evidence.Fact.IsUnknown)) > 0 {
-		advice += " If a partition has tiered storage, rebuild it as in docs/replace-a-disk.md, " +
-			"or Kafka deletes its remote segments."
+		advice += " If a partition has tiered storage, rebuild it as in " + rebuildSteps +
+			", or Kafka deletes its remote segments."
 	}
 	return advice
 }
