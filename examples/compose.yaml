@@ -1,5 +1,5 @@
 # Three kstorage controllers and a Kafka broker: docker compose up --wait
-# Clients use localhost:9092 on the host, and broker:19092 in other services. See docs/containers.md.
+# Clients use localhost:9092 on the host, and broker:19092 in other services. See docs/docker.md.
 name: kafka
 
 x-node-settings: &node-settings

@@ -1,4 +1,4 @@
-# Three kstorage controllers and three Kafka brokers, for Kubernetes 1.28 or newer. See docs/containers.md.
+# Three kstorage controllers and three Kafka brokers, for Kubernetes 1.28 or newer. See docs/kubernetes.md.
 apiVersion: v1
 kind: Service
 metadata: {name: controller}
@@ -12,10 +12,10 @@ kind: StatefulSet
 metadata: {name: controller}
 spec:
   serviceName: controller
-  replicas: 3 # before you lower it, read docs/containers.md
+  replicas: 3 # before you lower it, read docs/kubernetes.md
   podManagementPolicy: Parallel # a new cluster needs its first three controllers at the same time
   updateStrategy:
-    type: OnDelete # a rolling update would not ask whether a node can stop: see docs/containers.md
+    type: OnDelete # a rolling update would not ask whether a node can stop: see docs/kubernetes.md
     rollingUpdate: null # otherwise apply fails on a StatefulSet that has the default strategy
   ordinals: {start: 0} # lets apply undo the patch kubernetes-recover.yaml
   selector: {matchLabels: {app: controller}}
@@ -161,7 +161,10 @@ spec:
               sleep 300 &
               wait $!
               exit 1
-          env: # The image has an archive of classes, with which the JVM starts faster.
+          # Kafka's settings belong in the init container, but their secrets belong here. If a setting has
+          # ${env:BROKER_PW}, define BROKER_PW in this list: see "Give Kafka a password" in docs/kubernetes.md.
+          env:
+            # The image has an archive of classes, with which the JVM starts faster.
             - {name: KAFKA_JVM_PERFORMANCE_OPTS, value: "-XX:SharedArchiveFile=/opt/kafka/kafka.jsa"}
           ports: [{containerPort: 9092}]
           resources: {requests: {cpu: 500m, memory: 2Gi}} # a heap of 1 GiB, and the page cache

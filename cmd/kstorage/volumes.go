@@ -31,6 +31,6 @@ func (s *session) warnUnshared(conf *config.Config, outputs ...cli.Text) {
 	}
 	for _, path := range container.Unshared(s.Root, s.WorkingDir, paths) {
 		s.Warn(fmt.Sprintf("%s is on this container's own file system, so the server's container does not see it; "+
-			"put it on a volume of both, or run kstorage in Kafka's container: see docs/containers.md", path))
+			"put it on a volume of both, or run kstorage in Kafka's container: see docs/docker.md", path))
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kstorage/internal/testing/cluster"
+	"kstorage/interop/kafkajars"
 	"kstorage/interop/sweep"
 )
 
@@ -110,6 +111,49 @@ func TestComposeRecreations(t *testing.T) {
 	if d.inspect("broker", ".State.StartedAt") != brokerStart {
 		t.Error("the broker has restarted")
 	}
+}
+
+// The page's commands move a cluster to new images of kstorage and Kafka, and raise its feature levels.
+func TestComposeUpgrade(t *testing.T) {
+	sweep.Only(t)
+	if ranOnEngine(t) {
+		return
+	}
+	d := newDocker(t)
+	upgraded := d.read("compose.yaml")
+	older := strings.NewReplacer(kafkajars.Patch("4.4"), kafkajars.Patch("4.3"),
+		"[start, --auto,", `[start, --auto, --release-version, "4.3",`)
+	d.write("compose.yaml", older.Replace(upgraded))
+	client := newTraffic(d.site, "localhost:9092")
+	d.sh("docker compose up --wait")
+	client.check("first")
+
+	d.write("compose.yaml", upgraded)
+	d.sh(`printf 'FROM kstorage\nLABEL release=next\n' | docker build -t kstorage -`)
+	page := d.blocks("Upgrade one node at a time")
+	previousStart := time.Now()
+	requireVoters(t, d.sh(page[0]), "1", "2", "3")
+
+	// A plain up would create all new containers before it starts the first.
+	for _, service := range slices.Concat(controllers, []string{"broker"}) {
+		if created := d.timeOf(service, ".Created"); created.Before(previousStart) {
+			t.Errorf("%s was created at %v, but the node before it has started at %v", service, created, previousStart)
+		}
+		previousStart = d.timeOf(service, ".State.StartedAt")
+	}
+	if image := d.inspect("broker-format", ".Image"); image != d.inspect("controller-1", ".Image") {
+		t.Errorf("broker-format has kept the old image %s", image)
+	}
+	d.expect("metadata.version was upgraded", page[1])
+	client.check("after the upgrade")
+}
+
+// timeOf returns a field of a container that is a time, such as .Created.
+func (d *docker) timeOf(name, field string) time.Time {
+	d.Helper()
+	parsed, err := time.Parse(time.RFC3339Nano, d.inspect(name, field))
+	d.must(err)
+	return parsed
 }
 
 // produceSteadily produces records until stop is called. Each must be acknowledged, and check then expects it.

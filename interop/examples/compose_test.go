@@ -15,6 +15,8 @@ import (
 
 var controllers = []string{"controller-1", "controller-2", "controller-3"}
 
+const replaceController = "Replace a controller's volume"
+
 // The lines of compose.yaml with which its groups of settings begin.
 const (
 	nodeSettings       = "x-node-settings: &node-settings\n"
@@ -50,9 +52,9 @@ func TestCompose(t *testing.T) {
 		return
 	}
 	d := newDocker(t)
-	page := d.blocks("Docker Compose")
+	start := d.blocks("Start a cluster")[0]
 	client := newTraffic(d.site, "localhost:9092")
-	d.sh(page[0])
+	d.sh(start)
 	client.check("first")
 	if log := d.log("broker-format"); strings.Contains(log, "WARNING") {
 		t.Errorf("format warns:\n%s", log)
@@ -60,18 +62,18 @@ func TestCompose(t *testing.T) {
 	d.requireQuietGuard(d.log("broker"))
 
 	// This also runs format again, beside the running broker.
-	requireVoters(t, d.sh(page[1]), "1", "2", "3")
+	requireVoters(t, d.sh(d.blocks(replaceController)[0]), "1", "2", "3")
 	client.check("after a lost controller volume")
 
 	d.crash()
 	d.startWithoutControllers("broker")
-	d.sh(page[0])
+	d.sh(start)
 	client.check("after a crash of everything")
 
 	d.restartWithoutTopicID(client)
 
 	d.sh("docker compose rm --stop --force broker broker-format; docker volume rm kafka_broker")
-	d.sh(page[0])
+	d.sh(start)
 	client.electPreferredLeaders()
 	client.produced = nil
 	client.check("after a lost broker volume")
@@ -90,7 +92,7 @@ func TestComposeWithKafkaControllers(t *testing.T) {
 	for _, service := range slices.Concat(controllers, []string{"broker"}) {
 		d.requireQuietGuard(d.log(service))
 	}
-	replace := strings.Replace(d.blocks("Docker Compose")[1], "--force", "--force controller-1-format", 1)
+	replace := strings.Replace(d.blocks(replaceController)[0], "--force", "--force controller-1-format", 1)
 	requireVoters(t, d.sh(replace), "1", "2", "3")
 	client.check("after a lost controller volume")
 
@@ -117,7 +119,7 @@ func TestGitHubWorkflow(t *testing.T) {
 				out += d.sh(step.Run)
 			}
 			if run == 1 && strings.Contains(step.Run, "compose up") {
-				d.sh(d.blocks("Docker Compose")[1]) // a controller loses its volume
+				d.sh(d.blocks(replaceController)[0]) // a controller loses its volume
 			}
 		}
 		left := d.output("ps", "--all", "--quiet") + d.output("volume", "ls", "--quiet")

@@ -22,6 +22,7 @@ import (
 
 	"kstorage/internal/testing/cluster"
 	"kstorage/interop/examples/engine"
+	"kstorage/interop/examples/recipes"
 	"kstorage/interop/namespaces"
 )
 
@@ -90,6 +91,7 @@ type docker struct {
 // newDocker starts an engine, and installs kstorage: its image as docs/install.md says, and that image's program.
 func newDocker(t *testing.T) *docker {
 	d := &docker{site: newSite(t), imported: map[string]bool{}}
+	d.page = recipes.Page(d.readPage("docker.md"))
 	var err error
 	d.engine, err = engine.Start()
 	d.must(err)

@@ -35,7 +35,7 @@ func TestKubernetes(t *testing.T) {
 		return
 	}
 	k := newKubernetes(newHost(t))
-	install := k.blocks("Kubernetes")[0]
+	install := k.blocks("Start a cluster")[0]
 	replace := k.blocks("Replace a volume")[0]
 	client := newTraffic(k.site, "broker:9092", kgo.Dialer(k.dialAsPod))
 
@@ -124,7 +124,7 @@ func TestKubernetesUpdate(t *testing.T) {
 	}
 	k := newKubernetes(newHost(t))
 	client := newTraffic(k.site, "broker:9092", kgo.Dialer(k.dialAsPod))
-	k.sh(k.blocks("Kubernetes")[0])
+	k.sh(k.blocks("Start a cluster")[0])
 	client.check("first")
 	client.requireDefaults(3, "2")
 

@@ -21,6 +21,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"kstorage/internal/testing/cluster"
+	"kstorage/interop/examples/recipes"
 )
 
 const namespace = "shop"
@@ -136,6 +137,7 @@ type pod struct {
 	sandbox
 	spec  podSpec
 	ready atomic.Bool
+	init  atomic.Pointer[container] // the init container that has started last
 	main  atomic.Pointer[container] // nil until the init containers have completed
 	stop  chan syscall.Signal
 	ended chan struct{}
@@ -153,8 +155,20 @@ func (p *pod) hasCrashed() bool {
 	}
 }
 
+// exec serves kubectl exec. args are those after the pod's name.
+func (p *pod) exec(args []string, out output) error {
+	switch {
+	case cut(&args, "--"):
+		return p.main.Load().exec(args, nil, out)
+	case len(p.spec.InitContainers) == 1 && cut(&args, "-c "+p.spec.InitContainers[0].Name+" --"):
+		return p.init.Load().exec(args, nil, out)
+	}
+	return errors.New("the container does not exist, or the test does not model this command")
+}
+
 func newKubernetes(h *host) *kubernetes {
 	k := &kubernetes{host: h, pods: map[string]*pod{}, claims: map[string]string{}, starts: map[string]int{}}
+	h.page = recipes.Page(h.readPage("kubernetes.md"))
 	h.serve("kubectl", k.run)
 	h.Cleanup(k.killAll)
 	return k
@@ -176,8 +190,8 @@ func (k *kubernetes) run(args []string, stdin []byte, out output) error {
 		return k.readyController().exec(args, nil, out)
 	case cut(&args, "exec -i") && k.pods[args[0]] != nil && args[1] == "--":
 		return k.pods[args[0]].main.Load().exec(args[2:], stdin, out)
-	case cut(&args, "exec") && k.pods[args[0]] != nil && args[1] == "--":
-		return k.pods[args[0]].main.Load().exec(args[2:], nil, out)
+	case cut(&args, "exec") && k.pods[args[0]] != nil:
+		return k.pods[args[0]].exec(args[1:], out)
 	case cut(&args, "delete pvc") && k.claims[args[0]] != "":
 		delete(k.claims, args[0]) // a running pod keeps the volume
 		return nil
@@ -309,6 +323,8 @@ containers:
 		}
 		if isMain {
 			p.main.Store(c)
+		} else {
+			p.init.Store(c)
 		}
 		for !c.process.Ended() {
 			select {

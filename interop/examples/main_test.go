@@ -1,6 +1,6 @@
 //go:build interop && linux
 
-// Package examples runs the deployment examples and the commands of docs/containers.md with real Kafka.
+// Package examples runs the examples, and the commands of docs/docker.md and docs/kubernetes.md, with real Kafka.
 //
 // Those for Docker run on Docker's engine, with Compose and the image of a release. Each test starts an engine of its
 // own. Kafka's images are built from Maven's jars, so nothing is pulled. Environment variables change the defaults:

@@ -28,7 +28,7 @@ func TestComposePowerCut(t *testing.T) {
 	t.Run("one broker", testPowerCutOfOneBroker)
 	t.Run("three running brokers", func(t *testing.T) {
 		testPowerCutOfThreeBrokers(t, func(d *docker) string {
-			page := d.blocks("Recover in Compose")
+			page := d.recoveryBlocks()
 			plan := d.recoverBesideRestarts(page[planBlock])
 			if !strings.Contains(plan, "Brokers 101,102,103 have restarted") {
 				d.Fatalf("the plan misses a restart:\n%s", plan)
@@ -52,7 +52,7 @@ func testPowerCutOfOneBroker(t *testing.T) {
 		return
 	}
 	d := newDocker(t)
-	page := d.blocks("Recover in Compose")
+	page := d.recoveryBlocks()
 	client := newTraffic(d.site, "localhost:9092")
 	d.sh("docker compose up --wait")
 	client.fill()
@@ -160,7 +160,7 @@ func (d *docker) boot(brokers ...string) {
 		d.output("start", d.containerOf(broker))
 	}
 	d.await("status shows the empty controllers", func() bool {
-		printed, _ := d.try(d.blocks("Recover in Compose")[statusBlock])
+		printed, _ := d.try(d.recoveryBlocks()[statusBlock])
 		return strings.Contains(printed, "an empty disk waits at 2 of 3 addresses")
 	})
 }

@@ -22,7 +22,7 @@ import (
 
 const serverStarted = "Kafka Server started"
 
-// TestConvertedSetUps converts compose files for the images of Apache and Confluent, as docs/containers.md says.
+// TestConvertedSetUps converts compose files for the images of Apache and Confluent, as docs/docker.md says.
 func TestConvertedSetUps(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -114,15 +114,12 @@ func TestReplacedTools(t *testing.T) {
 	text, err := os.ReadFile("testdata/confluent-one-volume.yaml")
 	d.must(err)
 	image := kafkaImageName.FindString(string(text))
-	build := strings.Replace(d.blocks("Replace the tools in a Kafka image")[0], "IMAGE", image, 1)
-	d.sh(build)
+	d.replaceTools(image)
 	for _, tool := range []string{"storage", "features", "metadata-quorum"} {
 		d.sh("docker run --rm kafka /opt/kafka/bin/kafka-" + tool + ".sh --help")
 	}
 
-	forConfluent := strings.NewReplacer("/opt/kafka/bin", "/usr/bin", ".sh\n", "\n")
-	d.write("Dockerfile.kafka", forConfluent.Replace(d.read("Dockerfile.kafka")))
-	d.sh(build)
+	d.replaceConfluentsTools(image)
 	d.write("compose.yaml", strings.Replace(string(text), image, "kafka", 1))
 	d.upAndStarted()
 	newTraffic(d.site, "localhost:9092").check("first")
@@ -131,9 +128,77 @@ func TestReplacedTools(t *testing.T) {
 	}
 }
 
+// KSTORAGE_AUTO makes the image's own start script hold a broker that has lost a file.
+func TestReplacedToolsWithAuto(t *testing.T) {
+	sweep.Only(t)
+	if ranOnEngine(t) {
+		return
+	}
+	d := newDocker(t)
+	text, err := os.ReadFile("testdata/confluent-separate.yaml")
+	d.must(err)
+	image := kafkaImageName.FindString(string(text))
+	d.replaceConfluentsTools(image)
+	d.write("compose.yaml", strings.ReplaceAll(string(text), image, "kafka"))
+	const role = "      KAFKA_PROCESS_ROLES: broker\n"
+	d.edit("compose.yaml", role, role+"  "+d.blocks("Check each start of a broker")[0])
+
+	// The empty broker waits for the controller, which an overloaded machine may start late.
+	d.edit("compose.yaml", role, role+"      KSTORAGE_TIMEOUT: 10m\n")
+	d.upAndStarted()
+	d.awaitLog("broker", "The node joins the cluster")
+	client := newTraffic(d.site, "localhost:9092")
+	client.check("first")
+
+	d.sh("docker compose stop broker")
+	volume := d.output("volume", "inspect", "--format", "{{.Mountpoint}}", "setup_broker")
+	d.must(os.Remove(volume + "/orders-0/partition.metadata"))
+	d.sh("docker compose start broker")
+	d.awaitLog("broker", printedRepair.String())
+
+	// These are the options of each image's script, with the file that the script of the test's image has written.
+	const id, file = "q1Sh-9_ISia_zwGINzRvyQ", "/tmp/image.properties"
+	const format = "docker compose exec -e KSTORAGE_TIMEOUT=1s broker kafka-storage format "
+	const bitnami = "--config " + file + " --ignore-formatted --cluster-id=" + id
+	for name, options := range map[string]string{
+		"Strimzi":   "-t=" + id + " -r=4.0-IV3 -c=" + file + " -g",
+		"Bitnami":   bitnami,
+		"Confluent": "--cluster-id=" + id + " -c " + file,
+	} {
+		// Confluent's script ignores a failure that has the words "already formatted".
+		out, failed := d.try(format + options)
+		if !failed || !printedRepair.MatchString(out) || strings.Contains(out, "already formatted") {
+			t.Errorf("the script of %s would start the broker:\n%s", name, out)
+		}
+	}
+	d.expect(guardPasses, format+bitnami+" --no-initial-controllers") // the page warns of this option
+	if starts := strings.Count(d.log("broker"), serverStarted); starts != 1 {
+		t.Fatal("Kafka has started without the topic id")
+	}
+
+	d.sh("docker compose exec broker " + printedRepair.FindString(d.log("broker")))
+	d.sh("docker compose restart --timeout 1 broker")
+	d.await("the broker starts", func() bool { return strings.Count(d.log("broker"), serverStarted) == 2 })
+	client.check("after a repair")
+}
+
+// replaceTools builds the image kafka from another image, with Dockerfile.kafka.
+func (d *docker) replaceTools(image string) {
+	d.Helper()
+	d.sh(strings.Replace(d.blocks("Replace the tools in a Kafka image")[0], "IMAGE", image, 1))
+}
+
+// replaceConfluentsTools first changes the paths in Dockerfile.kafka, as the page says.
+func (d *docker) replaceConfluentsTools(image string) {
+	d.Helper()
+	forConfluent := strings.NewReplacer("/opt/kafka/bin", "/usr/bin", ".sh\n", "\n")
+	d.write("Dockerfile.kafka", forConfluent.Replace(d.read("Dockerfile.kafka")))
+	d.replaceTools(image)
+}
+
 // convert follows the page for each service of compose.yaml.
 func (d *docker) convert(mounted bool) {
-	compose, dockerfile := d.page().Convert(d.read("compose.yaml"), mounted)
+	compose, dockerfile := d.page.Convert(d.read("compose.yaml"), mounted)
 	d.write("compose.yaml", compose)
 	if !mounted {
 		d.write("Dockerfile", dockerfile)

@@ -19,7 +19,7 @@ import (
 	"kstorage/interop/sweep"
 )
 
-// The blocks of the two sections on recovery.
+// The first blocks of recoveryBlocks, on both pages.
 const (
 	statusBlock = iota
 	planBlock
@@ -28,10 +28,16 @@ const (
 
 const secondCluster = "If the controllers have created a second cluster"
 
-// requireBackup runs the block that saves a backup.
-func (s *site) requireBackup(heading string) {
+// recoveryBlocks returns the blocks of the recovery's steps, followed by the pipe from a broker.
+func (s *site) recoveryBlocks() []string {
 	s.Helper()
-	out := s.sh(s.blocks(heading)[0])
+	return append(s.blocks("Recover the controllers"), s.blocks("Recover from a broker's metadata")[0])
+}
+
+// requireBackup runs the block that saves a backup.
+func (s *site) requireBackup() {
+	s.Helper()
+	out := s.sh(s.blocks("Back up the metadata")[0])
 	backups, err := fs.Glob(os.DirFS(s.dir), "metadata-*.backup")
 	if err != nil || len(backups) != 1 {
 		s.Fatalf("backups: %v, %v", backups, err)
@@ -88,11 +94,11 @@ func TestComposeRecovery(t *testing.T) {
 		return
 	}
 	d := newDocker(t)
-	page := d.blocks("Recover in Compose")
+	page := d.recoveryBlocks()
 	client := newTraffic(d.site, "localhost:9092")
 	d.sh("docker compose up --wait")
 	client.check("first")
-	d.requireBackup("Back up in Compose")
+	d.requireBackup()
 	brokerStart := d.inspect("broker", ".State.StartedAt")
 
 	// The broker pauses until the voters have caught up. Otherwise one slow fsync could leave the survivor behind it.
@@ -167,7 +173,7 @@ func testSecondCluster(t *testing.T, accident func(d *docker, replaceControllers
 	steps := d.blocks(secondCluster)
 	d.addSetting(controllerSettings, strings.TrimSpace(steps[0]))
 	d.sh(steps[1])
-	page := d.blocks("Recover in Compose")
+	page := d.recoveryBlocks()
 	page[len(page)-1] = steps[2]
 	requireVoters(t, d.recoverFromPipe(page), "1", "2", "3")
 	d.awaitHealthy("broker")
@@ -180,7 +186,7 @@ func TestComposeRecoveryWithKafkaControllers(t *testing.T) {
 	}
 	d := newDocker(t)
 	d.useKafkaControllers()
-	page := d.blocks("Recover in Compose")
+	page := d.recoveryBlocks()
 	client := newTraffic(d.site, "localhost:9092")
 	d.sh("docker compose up --wait")
 	client.check("first")
@@ -203,7 +209,7 @@ func TestKubernetesRecovery(t *testing.T) {
 		return
 	}
 	k := newKubernetes(newHost(t))
-	page := k.blocks("Recover in Kubernetes")
+	page := k.recoveryBlocks()
 	client := newTraffic(k.site, "broker:9092", kgo.Dialer(k.dialAsPod))
 	loseVolumes := func(pods ...string) {
 		k.delete(syscall.SIGKILL, pods...)
@@ -217,9 +223,9 @@ func TestKubernetesRecovery(t *testing.T) {
 		requireVoters(t, k.sh(page[confirmBlock+1]), "0", "1", "2")
 		client.check(record)
 	}
-	k.sh(k.blocks("Kubernetes")[0])
+	k.sh(k.blocks("Start a cluster")[0])
 	check("first")
-	k.requireBackup("Back up in Kubernetes")
+	k.requireBackup()
 
 	loseVolumes("controller-1", "controller-2")
 	k.awaitLostMajority(page[statusBlock])
@@ -245,7 +251,7 @@ func TestKubernetesRecovery(t *testing.T) {
 
 // createSecondCluster stops the cluster, and starts it again without the volumes of the controllers.
 func (k *kubernetes) createSecondCluster() {
-	k.sh(k.blocks("Kubernetes")[1])
+	k.sh(k.blocks("Stop the cluster")[0])
 	k.sh("for id in 0 1 2; do kubectl delete pvc data-controller-$id; done")
 	k.pending = []string{"broker-0", "broker-1", "broker-2"}
 	k.sh("kubectl apply -f kubernetes.yaml")
@@ -262,14 +268,13 @@ func (k *kubernetes) recoverFirstCluster() {
 	k.must(broker.main.Load().process.Await(regexp.MustCompile("Waiting for the controller to acknowledge")))
 	wouldExit := time.After(defaultRegistrationTimeout + 10*time.Second)
 
-	_, dir, _ := strings.Cut(strings.TrimSpace(k.blocks(secondCluster)[0]), ": ")
-	k.edit("kubernetes.yaml", "/var/lib/kafka/log", dir)
+	steps := k.blocks(secondCluster)
+	k.edit("kubernetes.yaml", "- {name: KAFKA_LOG_DIRS, value: /var/lib/kafka/log}", strings.TrimSpace(steps[0]))
 	k.sh("kubectl apply -f kubernetes.yaml")
-	page := k.blocks("Recover in Kubernetes")
+	page := k.recoveryBlocks()
 	k.sh(withoutLastCommand(page[planBlock]))
 
 	<-wouldExit
-	pipe := len(page) - 1
-	page[pipe] = k.page().Amend(page[pipe], secondCluster, "recover")
+	page[len(page)-1] = steps[1]
 	k.recoverFromPipe(page)
 }

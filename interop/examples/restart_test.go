@@ -21,7 +21,7 @@ import (
 // This file restarts only Kafka's container, as the engine and the kubelet do when Kafka exits.
 
 const (
-	heldSection = "If Kafka's container does not start"
+	heldSection = "If Kafka's container waits"
 	guardPasses = "All of the log directories are already formatted."
 )
 
@@ -119,9 +119,35 @@ func (k *kubernetes) restartWithoutTopicID() {
 		k.Fatal("Kafka has started without the topic id")
 	}
 
-	k.repairAsPrinted(k.blocks(heldSection)[1], string(log))
+	k.repairAsPrinted(k.blocks(heldSection)[0], string(log))
 	k.must(k.awaitReady(""))
 	client.check("after a repair")
+}
+
+// Kafka's container lacks a file that the first container writes.
+func TestComposeEmptiedVolumes(t *testing.T) {
+	sweep.Only(t)
+	if ranOnEngine(t) {
+		return
+	}
+	d := newDocker(t)
+	d.sh("docker compose up --wait")
+	for _, c := range []struct{ volume, message string }{
+		{"kafka_broker-program", "kstorage: command not found"},
+		{"kafka_broker", "cannot read the configuration: no such file or directory"},
+	} {
+		if !strings.Contains(string(d.page), "`"+c.message+"`") {
+			t.Errorf("the page lacks the message %q", c.message)
+		}
+		d.sh("docker compose stop broker")
+		d.must(shell(`find "$1" -mindepth 1 -delete`, d.output("volume", "inspect", "--format", "{{.Mountpoint}}", c.volume)))
+		d.output("start", d.containerOf("broker"))
+		d.await("the broker restarts in a loop", func() bool { return strings.Count(d.log("broker"), c.message) > 2 })
+
+		d.sh(d.blocks("If a volume was emptied")[0])
+		d.awaitHealthy("broker")
+	}
+	newTraffic(d.site, "localhost:9092").check("first")
 }
 
 // The way out is in docs/troubleshooting.md.

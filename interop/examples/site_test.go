@@ -19,6 +19,8 @@ type site struct {
 	dir string   // a copy of examples/, in which scripts run
 	env []string // all variables of the scripts
 
+	page recipes.Page // the page of the manual that the user follows
+
 	prepare func(script string) // runs before each script
 }
 
@@ -109,15 +111,21 @@ func (s *site) tryOnce(script string) (printed string, failed bool) {
 	return string(out), err != nil || noFailure == nil
 }
 
-func (s *site) page() recipes.Page { return recipes.Page(s.readPage("containers.md")) }
-
 func (s *site) readPage(name string) string {
 	text, err := os.ReadFile("../../docs/" + name)
 	s.must(err)
 	return string(text)
 }
 
-func (s *site) blocks(heading string) []string { return s.page().Blocks(heading) }
+// blocks returns the indented blocks of a section of the page. There must be at least one.
+func (s *site) blocks(heading string) []string {
+	s.Helper()
+	blocks := s.page.Blocks(heading)
+	if len(blocks) == 0 {
+		s.Fatalf("the page has no commands under %q", heading)
+	}
+	return blocks
+}
 
 func (s *site) read(name string) string {
 	text, err := os.ReadFile(s.dir + "/" + name)

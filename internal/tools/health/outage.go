@@ -167,7 +167,8 @@ func (c *Census) fixRecover() string {
 	byEpoch := func(a, b Contact) int { return cmp.Compare(numberOf(a.Epoch), numberOf(b.Epoch)) }
 	newest := slices.MaxFunc(running, byEpoch)
 	return fmt.Sprintf("stop the running controllers, and on %v, print a recovery plan with its file: %v\n"+
-		"see %s, or for containers docs/containers.md", newest, shell.FileOfAnyNode().Kstorage("recover"), recoveryPage)
+		"see %s, or for containers docs/docker.md or docs/kubernetes.md",
+		newest, shell.FileOfAnyNode().Kstorage("recover"), recoveryPage)
 }
 
 func (c *Census) controllersDown(silent []Contact) *Outage {

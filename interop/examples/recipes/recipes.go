@@ -1,5 +1,5 @@
-// Package recipes reads the commands of docs/containers.md, and edits compose files as that page and the examples say.
-// So all tests of the examples run the text that a user copies.
+// Package recipes reads the commands of docs/docker.md and docs/kubernetes.md, and edits compose files as the manual
+// and the examples say. So all tests of the examples run the text that a user copies.
 package recipes
 
 import (
@@ -16,7 +16,7 @@ var (
 	podList   = regexp.MustCompile(`for node in [^;]*;`)
 )
 
-// Page is the text of docs/containers.md.
+// Page is the text of docs/docker.md or docs/kubernetes.md.
 type Page string
 
 func (p Page) section(heading string) string {

@@ -26,7 +26,13 @@ var callsTool = regexp.MustCompile(`(?m)^ +(docker|kubectl) `)
 
 // Whichever command of a block fails, no later one runs, and the block fails without closing the terminal.
 func TestBlocksEndAtFirstFailure(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/containers.md")
+	for _, name := range []string{"docker.md", "kubernetes.md"} {
+		t.Run(name, func(t *testing.T) { testBlocksEndAtFirstFailure(t, name) })
+	}
+}
+
+func testBlocksEndAtFirstFailure(t *testing.T, name string) {
+	page, err := os.ReadFile("../../../docs/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 //go:build parts && linux
 
-// Package kubernetes gives examples/kubernetes.yaml and the commands of docs/containers.md to a real control plane:
+// Package kubernetes gives examples/kubernetes.yaml and the commands of docs/kubernetes.md to a real control plane:
 // etcd, an API server, a scheduler and a controller manager, through the real kubectl.
 //
 // No container runs. So these tests check which pods and claims Kubernetes creates, and where it puts them. Package
@@ -79,7 +79,7 @@ func scale(s *site) {
 	s.sh("kubectl apply -f " + manifest)
 	s.requireReplaced(three, s.awaitReady(3, 3))
 
-	s.sh(s.page.Blocks("Kubernetes")[1])
+	s.sh(s.page.Blocks("Stop the cluster")[0])
 	s.awaitReady(0, 0)
 	s.requireReplaced(three, s.install(), allPods...)
 }
@@ -157,7 +157,7 @@ var (
 func recovery(s *site, survivor int, mode applyMode) {
 	name := fmt.Sprint("controller-", survivor)
 	adapt := strings.NewReplacer("controller-0", name, "kubectl apply", mode.undo).Replace
-	page := s.page.Blocks("Recover in Kubernetes")
+	page := s.page.Blocks("Recover the controllers")
 	plan, confirm, check := adapt(page[1]), adapt(page[2]), adapt(page[3])
 	s.edit("kubernetes-recover.yaml", "start: 0", fmt.Sprint("start: ", survivor))
 

@@ -61,7 +61,7 @@ type site struct {
 func newSite(t *testing.T, plane *controlPlane, workers int) *site {
 	namespace := strings.ReplaceAll(filepath.Base(t.Name()), "_", "-")
 	s := &site{T: t, plane: plane, namespace: namespace, dir: t.TempDir()}
-	s.page = recipes.Page(read(t, root+"/docs/containers.md"))
+	s.page = recipes.Page(read(t, root+"/docs/kubernetes.md"))
 	must(t, os.CopyFS(s.dir, os.DirFS(root+"/examples")))
 	write(t, s.dir+"/config", plane.kubeconfig(namespace))
 	must(t, plane.change("POST", "/api/v1/namespaces", `{"metadata": {"name": %q, "labels": {
@@ -137,7 +137,7 @@ func (s *site) objects() objects {
 // install starts the cluster as the page says.
 func (s *site) install() objects {
 	s.Helper()
-	s.sh(s.page.Blocks("Kubernetes")[0])
+	s.sh(s.page.Blocks("Start a cluster")[0])
 	return s.awaitReady(3, 3)
 }
 

@@ -70,7 +70,7 @@ func TestCompose(t *testing.T) {
 
 // The page breaks the script of the command into two lines, which YAML must join.
 func TestConvertedSetUps(t *testing.T) {
-	page := recipes.Page(read(t, root+"/docs/containers.md"))
+	page := recipes.Page(read(t, root+"/docs/docker.md"))
 	script := regexp.MustCompile(`^sh -c kstorage format .* && exec \S+ /tmp/server.properties$`)
 	for _, path := range glob(t, "interop/examples/testdata/*.yaml") {
 		for _, mounted := range []bool{false, true} {
