@@ -44,9 +44,15 @@ func (s substitutes) revert(text string) string {
 	})
 }
 
-// The README's commands would also pass on Kafka's usual ports, as long as no Kafka runs on the machine.
-func TestReadmeLeavesKafkasPorts(t *testing.T) {
-	steps, err := loadSteps(readme)
+// The commands of the quick pages would also pass on Kafka's usual ports, as long as no Kafka runs on the machine.
+func TestQuickPagesLeaveKafkasPorts(t *testing.T) {
+	for _, name := range quickPages {
+		t.Run(filepath.Base(name), func(t *testing.T) { checkPorts(t, name) })
+	}
+}
+
+func checkPorts(t *testing.T, page string) {
+	steps, err := loadSteps(page)
 	check(t, err)
 	r := &runner{examples: root + "examples", dir: t.TempDir()}
 	r.settle(t, cluster.SharedHost)
