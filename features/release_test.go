@@ -151,7 +151,7 @@ func TestCapabilitiesOfReleases(t *testing.T) {
 	}
 }
 
-// A new release of Kafka must not change this test: see "8. Feature levels" in docs/design.md.
+// A new release of Kafka must not change this test: see "Feature levels and cluster ids" in docs/design.md.
 func TestUnknownServerGetsTheLevelsOf44(t *testing.T) {
 	const want = "[metadata.version=33 (4.4-IV2) eligible.leader.replicas.version=1 group.version=1 " +
 		"share.version=2 streams.version=1 transaction.version=2]"

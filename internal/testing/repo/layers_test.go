@@ -228,13 +228,15 @@ func TestPackagesOfCommands(t *testing.T) {
 	}
 }
 
-// TestFilesOfKafkaClasses checks that the map in docs/design.md names only packages and files that exist.
+// TestFilesOfKafkaClasses checks that the map in CONTRIBUTING.md names only packages and files that exist.
 func TestFilesOfKafkaClasses(t *testing.T) {
 	inRoot(t)
-	_, table, _ := strings.Cut(design(t), "| our package | main files |\n| --- | --- | --- |\n")
+	text, err := os.ReadFile("CONTRIBUTING.md")
+	must(t, err)
+	_, table, _ := strings.Cut(string(text), "| our package | main files |\n| --- | --- | --- |\n")
 	table, _, found := strings.Cut(table, "\n\n")
 	if !found {
-		t.Fatal("docs/design.md has no map of Kafka's classes")
+		t.Fatal("CONTRIBUTING.md has no map of Kafka's classes")
 	}
 	for row := range strings.Lines(table) {
 		cells := strings.Split(row, "|")

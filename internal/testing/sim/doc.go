@@ -37,7 +37,7 @@
 //   - Voter sets change by one voter at a time, and only when the set before is committed.
 //   - No voter gets the address of another node.
 //   - All nodes apply the same records and reach the same image. The image has a cluster id exactly if its level has
-//     cluster ids, and the id never changes (docs/design.md, section 11).
+//     cluster ids, and the id never changes ("Cluster ids" in docs/design.md).
 //   - A voter with a cluster id never votes for a node that would bootstrap the cluster without one. The voters that
 //     must stop because they were formatted differently from the cluster are a minority.
 //   - A log that is opened has everything that was synced, and nothing that was not written.

@@ -28,7 +28,7 @@ func quiet(do func(*world)) *scenario {
 	})
 }
 
-// docs/design.md, section 5: a crashed leader is replaced in milliseconds, because its host refuses connections.
+// "Elections" in docs/design.md: a crashed leader is replaced in milliseconds, because its host refuses connections.
 // Occasionally two followers start elections at the same time and split the vote.
 func TestACrashedLeaderIsReplacedInMilliseconds(t *testing.T) {
 	tier.Long(t)
@@ -59,7 +59,7 @@ func TestACrashedLeaderIsReplacedInMilliseconds(t *testing.T) {
 	}
 }
 
-// docs/design.md, section 5: connections that break, but can be made again, change nothing.
+// "Elections" in docs/design.md: connections that break, but can be made again, change nothing.
 func TestALeaderThatLosesItsConnectionsKeepsItsEpoch(t *testing.T) {
 	tier.Long(t)
 	for seed := range uint64(50) {

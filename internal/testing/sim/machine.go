@@ -177,7 +177,7 @@ func (m *machine) start() {
 	var recovered raft.Recovered
 	var err error
 	if m.clusterID == "" && !m.voter {
-		// docs/design.md, section 10: the log may belong to another cluster.
+		// "Starting" in docs/design.md: the log may belong to another cluster.
 		err = m.dropLog()
 	}
 	if d := m.directory; w.faulty(w.scenario.deleteState) && d.pendingBarrier == nil &&

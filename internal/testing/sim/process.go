@@ -218,7 +218,7 @@ func (p *process) serve(c *call) {
 		return
 	}
 	if _, ok := c.request.(*raft.ApiVersionsRequest); ok {
-		// docs/design.md, section 10: a node without a cluster id must not become a voter.
+		// "Starting" in docs/design.md: a node without a cluster id must not become a voter.
 		known := p.machine.clusterID != "" || p.status.IsVoter
 		versions := &raft.ApiVersionsResponse{
 			HasKRaftVersion: known, MaxKRaftVersion: 1,
@@ -277,7 +277,7 @@ func (p *process) Reply(id raft.RequestID, r replica.Response) {
 	p.unblocked(func() { p.w.network.respond(c, a) })
 }
 
-// forKafka withholds the records that a Kafka node could not read: see docs/design.md, section 11.
+// forKafka withholds the records that a Kafka node could not read: see "Cluster ids" in docs/design.md.
 func (p *process) forKafka(a outcome, hasClusterID bool, payload []byte) outcome {
 	if !hasClusterID && hasClusterIDRecord(payload) {
 		p.w.fail("%s overlooks a ClusterIdRecord in a response", p)

@@ -12,6 +12,28 @@
 //   - A voter counts for an election only if it also accepts connections. See Probe.
 //   - What the client could not see is unknown, in the types of package evidence. Where a guard passes although
 //     something is unknown, a comment says why, and docs/upgrade.md names the case.
+//
+// # How the evidence is read
+//
+//   - A node is up if it fetches twice while the command runs. Once is too few, because a Kafka leader records a
+//     waiting Fetch again when it responds, even if the sender has died meanwhile.
+//   - A node is down after 3 seconds without these fetches. One response of the leader counts for at most a second of
+//     that time, because a late response says nothing about the other nodes. format --auto uses the same rule.
+//   - A broker that is silent but not fenced may still lead partitions, so Stop does not treat it as already stopped.
+//   - A broker's list of the partitions is used only after that broker has itself shown that it has caught up. The
+//     leader knows only what some process with that node id has fetched.
+//   - If a broker has a copy of another broker's advertised.listeners, the other broker responds at its address.
+//     Kafka's responses do not say which broker has sent them. So the client asks there for the settings of the
+//     expected broker id, which any other broker refuses. The broker with the copied address may stop even if it is the
+//     last replica in sync, because its followers cannot catch up until it restarts with its own address. Stop allows
+//     that only if a controller has listed all listeners of that broker. If the client cannot ask, the brokers that
+//     share the address are counted as one.
+//   - If the timeout interrupts the client while it gathers a View, the client discards that View, so that a timeout
+//     never turns into a success. Each warning describes the View that gave the verdict.
+//   - Without a leader, a controller is treated as lost only if it reports an empty disk. A silent one may still have
+//     its disk.
+//   - Whether a change of the voters has succeeded is read from the voter set, not from the response. A leader can
+//     append the change and resign. Its successor can then commit the change, and refuses a repeated request.
 package health
 
 import (

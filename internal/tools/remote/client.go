@@ -3,6 +3,21 @@
 //
 // The package never repeats a request that has failed. Classify says whether another attempt can succeed, and the
 // caller decides how long that is worth waiting for.
+//
+// # The check of the cluster id
+//
+// An address that a cluster has named may lead to another cluster. So before a Client sends a request to a Member, it
+// checks the cluster id on the same connection. The check has these limits:
+//
+//   - It cannot tell two clusters with the same id apart, so a change can reach the wrong one.
+//   - A node that has no cluster id yet is accepted, and gets the change. If the cluster that has named the address has
+//     no id, nothing is checked.
+//   - A broker that declines to describe its cluster is accepted.
+//   - If no tunnel is involved, a controller that does not allow the user to see its id is accepted. It does not allow
+//     that user any change either.
+//   - kstorage status connects without credentials to listeners for which it has no settings. A secured listener would
+//     log each request on that connection as a failure. So status asks for the id there only if the address is a
+//     loopback address, and the cluster is behind a tunnel.
 package remote
 
 import (
