@@ -65,8 +65,9 @@ func TestRenumberedBroker(t *testing.T) {
 	startWithAllRecords()
 }
 
-// TestRepairOfStrayPartitions follows "Edited configurations" in docs/format-auto.md. Kafka does not trim the indexes
-// of a stray partition, and after a clean shutdown it would take their zeros for the time of the newest record.
+// TestRepairOfStrayPartitions follows "Kafka has run under another node.id" in docs/troubleshooting.md. Kafka does not
+// trim the indexes of a stray partition, and after a clean shutdown it would take their zeros for the time of the
+// newest record.
 func TestRepairOfStrayPartitions(t *testing.T) {
 	t.Parallel()
 	sweep.Only(t)

@@ -17,7 +17,7 @@ const referenceHead = `# Settings
 
 This page lists the server settings of Kafka 4.4.0, grouped by what a kstorage node does with them. A node checks the
 type and the range of every setting, even of one that it ignores. The defaults are Kafka's, and
-[COMPAT.md](../COMPAT.md) lists where a default or an effect differs. To split a broker's file, begin with
+[COMPAT.md](../COMPAT.md) lists where a default or an effect differs. To decide which file a setting goes into, see
 [the settings that belong on the controllers](configuration.md#which-settings-belong-on-the-controllers).
 `
 
@@ -27,15 +27,17 @@ var referenceSections = []struct {
 }{
 	{honoured, "Honoured", "These have the same meaning as in Kafka. So do `super.users`, " +
 		"`allow.everyone.if.no.acl.found` and\n`config.providers.*`."},
-	{inherited, "Defaults of topics and groups", "Kafka brokers apply most of these from their own files, so keep " +
-		"them there. The active controller uses\nits own values to check and to report the configurations of topics and " +
-		"groups. It also creates topics with its\n`num.partitions` and `default.replication.factor`, and elects leaders by " +
-		"its `min.insync.replicas` and\n`unclean.leader.election.enable`."},
-	{refused, "Refused", "kstorage does not implement these. A node refuses to start if one of them\n" +
-		"[would protect that node in Kafka](../COMPAT.md#refused-settings)."},
+	{inherited, "Defaults of topics and groups",
+		"Give these settings the same values on the brokers and on the controllers. Each Kafka broker applies most of\n" +
+			"them from its own file. The active controller uses its own values when it validates or describes the\n" +
+			"configuration of a topic or a group. It also creates topics with its own `num.partitions` and\n" +
+			"`default.replication.factor`, and elects leaders by its own `min.insync.replicas` and\n" +
+			"`unclean.leader.election.enable`."},
+	{refused, "Refused", "kstorage does not implement these. In Kafka they protect the cluster, so a node\n" +
+		"[refuses to start](../COMPAT.md#refused-settings) if you have set one that Kafka would apply on that node."},
 	{ignored, "Ignored",
-		"These have no effect on a kstorage node. At its start, a node warns of those that you have set,\n" +
-			"except `ssl.keymanager.algorithm=PKIX`."},
+		"These have no effect on a kstorage node. If you have set one, the node warns when it starts. It does not warn\n" +
+			"of `ssl.keymanager.algorithm=PKIX`."},
 }
 
 // TestDocs checks that docs/settings.md matches the table of settings.

@@ -22,8 +22,8 @@ const referenceHead = `# Metrics
 <!-- Written by go test ./internal/server/monitor -update -->
 
 A node that runs with --metrics-listen serves these metrics at /metrics. [Monitoring](monitoring.md) shows how to scrape
-them. A name that begins with kafka_ is the one that Prometheus's JMX exporter gives to the same metric of Kafka. A node
-leaves out the metrics of roles that it does not have.
+them. The metrics that begin with kafka_ also exist in Kafka, and have the names that Prometheus's JMX exporter gives
+them there. A node serves only the metrics of its own roles.
 
 | name | type | labels | meaning |
 | --- | --- | --- | --- |
