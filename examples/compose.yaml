@@ -14,15 +14,15 @@ x-controller-settings: &controller-settings
   <<: *node-settings
   KAFKA_PROCESS_ROLES: controller
   KAFKA_LISTENERS: CONTROLLER://:9093
-  KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE: "true" # a controller with a new volume replaces its old voter
+  KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE: "true" # a controller with a new volume becomes a voter again
   KSTORAGE_BOOTSTRAP_CONTROLLER: controller-1:9093,controller-2:9093,controller-3:9093 # for docker compose exec
 
 x-controller: &controller
   image: kstorage
   command: [start, --auto, --config-from-env]
   restart: unless-stopped
-  healthcheck: # unlike status, this passes while another controller is down
-    # The check takes the node's SASL and TLS settings. With TLS, the certificate must also name localhost.
+  healthcheck: # it does not use status, which would fail while another controller is down
+    # The check uses the node's SASL and TLS settings. With TLS, the certificate must also name localhost.
     test: [CMD, kstorage, quorum, --config-from-env, --bootstrap-controller, "localhost:9093", --timeout, 5s,
            describe, --status]
     interval: 5s
@@ -35,8 +35,8 @@ x-format: &format
   command: [format, --auto, --kafka-version, 4.4.0, --timeout, 5m, --config-from-env,
             --write-config, /var/lib/kafka/server.properties, --write-program, /data/kstorage]
 
-# The second service starts Kafka from that file. After a crash or a reboot, Docker restarts only this service, so it
-# checks the volume again. The trap lets Docker stop the container while that check waits.
+# The second service starts Kafka from that server.properties. After a crash or a reboot, Docker restarts only this
+# service, so it runs format --auto again. The trap lets Docker stop the container while that check waits.
 x-kafka: &kafka
   image: apache/kafka:4.4.0
   command:

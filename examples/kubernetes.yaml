@@ -12,10 +12,10 @@ kind: StatefulSet
 metadata: {name: controller}
 spec:
   serviceName: controller
-  replicas: 3 # before you lower it, read docs/kubernetes.md
+  replicas: 3 # before you lower it, read "Scale the controllers" in docs/kubernetes.md
   podManagementPolicy: Parallel # a new cluster needs its first three controllers at the same time
   updateStrategy:
-    type: OnDelete # a rolling update would not ask whether a node can stop: see docs/kubernetes.md
+    type: OnDelete # a rolling update would not check whether the quorum can spare a node: see docs/kubernetes.md
     rollingUpdate: null # otherwise apply fails on a StatefulSet that has the default strategy
   ordinals: {start: 0} # lets apply undo the patch kubernetes-recover.yaml
   selector: {matchLabels: {app: controller}}
@@ -60,9 +60,10 @@ spec:
           ports: [{containerPort: 9093}, {containerPort: 9404}]
           resources: {requests: {cpu: 250m, memory: 256Mi}}
           livenessProbe: {httpGet: {path: /healthz, port: 9404}}
-          # The delay keeps an update or a drain from stopping the next pod too early. The DNS and Java each cache a
-          # pod's old address for 30 seconds, and a broker that reaches no controller is fenced. minReadySeconds cannot
-          # do this, because Kubernetes 1.28 ignores it with podManagementPolicy: Parallel.
+          # A new pod has a new address, but the DNS and Java each cache the old one for 30 seconds. If an update or a
+          # drain replaced the next pods meanwhile, a broker might reach no controller, and be fenced. So the pod
+          # becomes ready only after a minute. minReadySeconds cannot do this, because Kubernetes 1.28 ignores it with
+          # podManagementPolicy: Parallel.
           readinessProbe: {httpGet: {path: /readyz, port: 9404}, initialDelaySeconds: 60, periodSeconds: 2}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: data, mountPath: /var/lib/kafka}]
@@ -80,7 +81,8 @@ kind: Service
 metadata: {name: broker}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # a broker leads partitions before its probe passes, and Java caches a failed lookup
+  # A broker leads partitions before its probe passes, so clients must already find it. Java caches a failed lookup.
+  publishNotReadyAddresses: true
   selector: {app: broker}
 ---
 apiVersion: apps/v1
@@ -131,14 +133,15 @@ spec:
               value: controller-0.controller:9093,controller-1.controller:9093,controller-2.controller:9093
             # Do not use /var/lib/kafka/data: Kafka's image declares a volume there, which would hide the data.
             - {name: KAFKA_LOG_DIRS, value: /var/lib/kafka/log}
-            # By default, a broker that starts without its quorum exits after a minute. A recovery may need its
-            # metadata, and kubectl exec fails in a container that crashes in a loop.
+            # By default, a broker exits after a minute if the controllers have no leader. Keep it running for an hour,
+            # because a recovery may need to copy its metadata with kubectl exec, which needs a running container.
             - {name: KAFKA_INITIAL_BROKER_REGISTRATION_TIMEOUT_MS, value: "3600000"}
             # Keep these the same as on the controllers. A broker reports its own values to clients, and can use them
             # for a topic that it creates.
             - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
             - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
-          # A broker that joins a large cluster needs more. Without a limit, it can use the pod's 2 GiB.
+          # In a large cluster, format needs more memory than this. It has no limit, so it can use the 2 GiB that the
+          # pod requests for Kafka.
           resources: {requests: {cpu: 100m, memory: 128Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
@@ -148,9 +151,9 @@ spec:
       containers:
         - name: broker
           image: apache/kafka:4.4.0
-          # When Kafka exits, the kubelet restarts only this container. So it checks the volume again, with the copy of
+          # When Kafka exits, the kubelet restarts only this container. So it runs format --auto again, with the copy of
           # kstorage from the init container. The trap lets the kubelet stop the container while that check waits.
-          # After a refusal, the sleep leaves time for a repair with kubectl exec.
+          # If the check refuses, the sleep keeps the container running, for a repair with kubectl exec.
           command:
             - bash
             - -c
