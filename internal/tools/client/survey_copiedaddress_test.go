@@ -12,6 +12,7 @@ import (
 
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/testing/tier"
 	"kstorage/internal/tools/election"
 	"kstorage/internal/tools/health"
 )
@@ -328,7 +329,8 @@ func TestManyBrokersGetOneSentenceForEachAddress(t *testing.T) {
 	test := func(t *testing.T, m *model, client func() *Cluster) {
 		m.listeners[7] = m.listeners[4]
 		m.moreBrokers = []int32{7}
-		for id := int32(8); id < 306; id++ {
+		for i := range int32(tier.Count(30, 300)) {
+			id := 8 + i
 			m.listeners[id] = m.listeners[5]
 			m.moreBrokers = append(m.moreBrokers, id)
 		}
