@@ -53,7 +53,7 @@ func (p *Plan) checkLogCanTakeID(e metaprops.Ensemble) (obstacle string) {
 	case id != "":
 		return "its metadata log has the cluster id " + id + ", which the node takes when it starts"
 	case !p.options.StaticVoters && !votes:
-		return "it is not a voter, and its metadata log may be of another cluster"
+		return "it is not a voter, and its metadata log may belong to another cluster"
 	}
 	return ""
 }

@@ -52,7 +52,7 @@ func (p *Plan) findBrokerData(d metaprops.Dir) (obstacle, hint string) {
 		return err.Error(), repair
 	}
 	if len(partitions) > 0 {
-		return d.Path + " has partitions, which may be of another cluster",
+		return d.Path + " has partitions, which may belong to another cluster",
 			"restore the meta.properties that belongs to the partitions, or set log.dirs to empty directories"
 	}
 	logDir := disk.Join(d.Path, checkpoint.MetadataDir)
@@ -62,6 +62,6 @@ func (p *Plan) findBrokerData(d metaprops.Dir) (obstacle, hint string) {
 	case err != nil:
 		return err.Error(), repair
 	}
-	return logDir + " has metadata, which may be of another cluster",
+	return logDir + " has metadata, which may belong to another cluster",
 		"stop the node, move " + logDir + " out of the log directories"
 }

@@ -110,8 +110,8 @@ func (p *planner) refuseOnlyVoter() error {
 	if !isOnlyVoter || i < 0 {
 		return nil
 	}
-	r := refuse(LostMetadata, "node %d is the only voter, but its metadata directory %s is empty: "+
-		"it would start an empty cluster, and give up any partitions in %s",
+	r := refuse(LostMetadata, "node %d is the only voter, but its metadata directory %s is empty: it would start an "+
+		"empty cluster, and discard any partitions in %s",
 		p.NodeID, p.options.MetadataLogDir, p.dirs[i].Path)
 	r.Hint = p.fixLogElsewhere()
 	if r.Hint == "" && p.options.OnlyStaticVoter { // a dynamic quorum may have got more voters

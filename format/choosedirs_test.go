@@ -217,7 +217,7 @@ func (r *fewBytes) Read(b []byte) (int, error) {
 }
 
 func TestWarningsThatAdviseRemovingFiles(t *testing.T) {
-	const moved, keepNoLog, emptyFile = "but the metadata directory is", "keep no ", "delete this file"
+	const moved, keepNoLog, emptyFile = "but the metadata directory is", "do not leave ", "delete this file"
 	inD2 := all(joining, func(o *Options) { o.MetadataLogDir = "/d2" })
 	for name, c := range map[string]struct {
 		node

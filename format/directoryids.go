@@ -23,7 +23,7 @@ func (p *planner) assignIDs() error {
 	metadata := slices.IndexFunc(p.Format, func(d Directory) bool { return d.Path == p.options.MetadataLogDir })
 	if v := p.voter(); metadata >= 0 && v != nil {
 		if other, ok := owners[v.DirectoryID]; ok {
-			r := refuse(DirectoryIDTaken, "the initial controllers give node %d the directory id %s, which %s has",
+			r := refuse(DirectoryIDTaken, "the initial controllers give node %d the directory id %s, which %s has already",
 				v.NodeID, v.DirectoryID, other)
 			r.Hint = p.fixLogElsewhere()
 			return r
@@ -76,7 +76,7 @@ func (p *planner) checkSharedDirectoryID(own checkpoint.Voter) error {
 	what := fmt.Sprintf("the initial controllers give nodes %d and %d the same directory id %s",
 		own.NodeID, p.initial[i].NodeID, own.DirectoryID)
 	if p.options.Broker && slices.Contains(p.options.LogDirs, p.options.MetadataLogDir) {
-		return refuse(DirectoryIDTaken, "%s, with which only one broker can register", what)
+		return refuse(DirectoryIDTaken, "%s, but only one broker can register with that id", what)
 	}
 	p.warning("%s; that works as long as no broker has these directories in log.dirs", what)
 	return nil

@@ -33,7 +33,7 @@ func (p *planner) movedMetadataWarnings() []string {
 	}
 	warning := misplaced.What
 	if p.zeroCheckpoint { // the fix cannot know the log that this run creates
-		warning += fmt.Sprintf(". If you change metadata.log.dir, keep no %s in %s",
+		warning += fmt.Sprintf(". If you change metadata.log.dir, do not leave %s in %s",
 			checkpoint.MetadataDir, p.options.MetadataLogDir)
 	}
 	// The fix comes last, because it may end with a command.

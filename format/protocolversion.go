@@ -22,7 +22,8 @@ func (p *planner) defaultOfFile(choice features.Choice) features.MetadataVersion
 	}
 	level, err := features.ParseVersion(o.ProtocolVersion, o.Unstable)
 	if err != nil { // the error has the value, which a config provider may have read from a secret by mistake
-		p.warning("%s is ignored, because it names no level from %s on", protocolVersionKey, features.Minimum)
+		p.warning("%s is ignored, because its value is not a known "+
+			"metadata.version of %s or newer", protocolVersionKey, features.Minimum)
 		return choice.Default
 	}
 	trial := choice

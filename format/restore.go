@@ -29,7 +29,7 @@ type Restored struct {
 	Tokens     int `json:"delegationTokens"`
 }
 
-const levelsOfSnapshot = "the feature levels and users are those of the snapshot"
+const levelsOfSnapshot = "--restore takes the feature levels and users from the snapshot"
 
 // readSnapshot reads the snapshot to restore, and checks that this run may restore it.
 func (p *planner) readSnapshot() error {
@@ -49,7 +49,7 @@ func (p *planner) readSnapshot() error {
 	case o.Server != nil && !o.Server.ReadsZeroCheckpoint():
 		return refuse(RestoreOldServer, "servers of Kafka %v cannot restore a snapshot", o.Server)
 	case len(formatted) > 0:
-		return refuse(RestoreFormatted, "%s belongs to node %d of a cluster: only new directories can be restored to",
+		return refuse(RestoreFormatted, "%s belongs to node %d of a cluster: --restore needs new directories",
 			formatted[0].Path, formatted[0].Properties.NodeID)
 	}
 	b, err := p.loadSnapshot()
@@ -202,7 +202,8 @@ func (p *planner) checkSnapshot(old string) error {
 			Hint:   fmt.Sprintf("set %s=%s in the configuration of the first controllers", minInSync, want)}
 	}
 	if o.MinInSyncReplicas == 0 {
-		p.warning("the node's %s is not known; unless it is %s, it replaces the value in the snapshot", minInSync, want)
+		p.warning("cannot see this node's %s; check that it is %s as in the snapshot, because the "+
+			"new cluster uses the node's value", minInSync, want)
 	}
 	return nil
 }

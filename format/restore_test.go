@@ -213,7 +213,7 @@ func TestRestoreWarnsOfAnUnknownMinimum(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(fmt.Sprint(p.Warnings), "min.insync.replicas is not known") != warns {
+		if strings.Contains(fmt.Sprint(p.Warnings), "cannot see this node's min.insync.replicas") != warns {
 			t.Errorf("%d: %q", value, p.Warnings)
 		}
 	}
