@@ -31,7 +31,8 @@ const (
 		"it reports whether the file must be restored"
 
 	// KeepClusterID ends each fix for a node that meets another cluster id, because many guides advise that edit.
-	KeepClusterID = "do not edit cluster.id in meta.properties: in another cluster, a broker gives up all its partitions"
+	KeepClusterID = "do not edit cluster.id in meta.properties: a broker that joins another " +
+		"cluster discards all its partitions"
 
 	// FixCopiedDirectory is for two log directories with one id.
 	FixCopiedDirectory = "take the copy out of log.dirs, and keep the directory that the node has used last\n" +
