@@ -53,10 +53,11 @@ func (k *Kafka) NeedsOlderFiles() bool {
 func (k *Kafka) warningIfUnused() string {
 	switch {
 	case k.NeedsOlderFiles():
-		return fmt.Sprintf("%s is of Kafka %v, but the node's files are not for that release; "+
-			"if that is this node's server, pass --kafka-version %[2]v", k.Jar, k.Release)
+		return fmt.Sprintf("%s belongs to Kafka %v, but the node's files are not for that release; if that is this "+
+			"node's server, pass --kafka-version %[2]v", k.Jar, k.Release)
 	case k != nil && k.Release == nil:
-		return fmt.Sprintf("%s is of an unsupported release; if that is this node's server, use its own kafka-storage", k.Jar)
+		return fmt.Sprintf("%s belongs to an unsupported release; if that is this node's "+
+			"server, use its own kafka-storage", k.Jar)
 	}
 	return ""
 }

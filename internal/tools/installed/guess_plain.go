@@ -75,7 +75,8 @@ func (g PlainGuess) CheckMinInSync(conf *config.Config, o format.Options, plan *
 		return nil
 	}
 	return &problem.Problem{
-		What: fmt.Sprintf("the server's release is needed: at the levels of Kafka %v, %s of a controller has no effect",
+		What: fmt.Sprintf("format must know the server's release: with the feature levels of Kafka %v, this controller's "+
+			"%s would have no effect",
 			g.release, key),
 		Where: fmt.Sprintf("%s; found %s", conf.Source(key), g.jar),
 		Fix: fmt.Sprintf("if the server is Kafka %v, pass --kafka-version %[1]v, and set %s on each broker too\n"+
