@@ -59,9 +59,9 @@ func (n Node) scramWarnings() []string {
 	if !n.RunsKafka || !hasSASL || !isSCRAM || handler != "" {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s: %s: Kafka's controllers know no SCRAM user until they have a leader, "+
-		"so several voters elect none in a new cluster or after a full stop. "+
-		"Between the controllers, use PLAIN over TLS, or client certificates. %s", where, mechanismKey, seePage)}
+	return []string{fmt.Sprintf("%s: %s: Kafka's controllers know no SCRAM user until they have a leader, so a quorum "+
+		"of several voters cannot elect one in a new cluster, or after all controllers have stopped. Between the "+
+		"controllers, use PLAIN over TLS, or client certificates. %s", where, mechanismKey, seePage)}
 }
 
 func (n Node) superUserWarnings() []string {
@@ -79,9 +79,10 @@ func (n Node) superUserWarnings() []string {
 	if !isSet {
 		where = n.Config.File
 	}
-	return []string{fmt.Sprintf("%s: super.users lacks this controller's principal on the listener %s. "+
-		"Voters that are not super users elect no leader in a new cluster or after a full stop, "+
-		"even with ACLs or allow.everyone.if.no.acl.found. %s. %s", where, listener, n.fixSuperUsers(principal), seePage)}
+	return []string{fmt.Sprintf("%s: super.users lacks this controller's principal on the listener %s. Unless the "+
+		"voters are super users, they cannot elect a leader in a new cluster, or after all controllers have stopped. "+
+		"ACLs and allow.everyone.if.no.acl.found do not change that. %s. %s",
+		where, listener, n.fixSuperUsers(principal), seePage)}
 }
 
 func (n Node) fixSuperUsers(principal security.Principal) string {

@@ -183,7 +183,7 @@ func TestSuperUsersWithCertificates(t *testing.T) {
 }
 
 func TestOnlyOneOfSeveralControllersIsWarned(t *testing.T) {
-	const warns = "full stop"
+	const warns = "after all controllers have stopped"
 	const brokerListener = protocol + "SASL_SSL,PLAINTEXT:PLAINTEXT\nlisteners=PLAINTEXT://localhost:9092"
 	for _, test := range []struct {
 		lines   string
