@@ -128,11 +128,12 @@ func (s *session) unknownRelease(err error, server *features.Release) error {
 // fixClusterID begins with the commonest cause: Kafka's quickstart draws another id each time that it runs.
 func (s *session) fixClusterID(e *metaprops.ClusterIDError) string {
 	if e.From != s.given(cli.ClusterID) {
-		return "check that this node has its own disks and controllers; a node of another cluster needs other directories"
+		return "check that this node has the right disks, and lists the controllers of its own cluster; to move it to " +
+			"another cluster, give it other directories"
 	}
-	return "to keep this node's cluster, start the node: it needs no second format. " +
-		"A script passes the id that is on disk, and --ignore-formatted\n" +
-		"a node of a new cluster or of another one needs other directories"
+	return "to keep this node's cluster, start the node: it needs no second format. In a script, pass the id that is " +
+		"on disk, and --ignore-formatted\n" +
+		"to use this node in a new cluster or in another one, give it other directories"
 }
 
 // given names those of the options that are set, or the variables that set them. It looks them up by name, because

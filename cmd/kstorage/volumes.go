@@ -30,7 +30,7 @@ func (s *session) warnUnshared(conf *config.Config, outputs ...cli.Text) {
 		}
 	}
 	for _, path := range container.Unshared(s.Root, s.WorkingDir, paths) {
-		s.Warn(fmt.Sprintf("%s is on this container's own file system, so the server's container does not see it; "+
-			"put it on a volume of both, or run kstorage in Kafka's container: see docs/docker.md", path))
+		s.Warn(fmt.Sprintf("%s is on this container's own file system, so the server's container does not see it; put it "+
+			"on a volume that both containers share, or run kstorage in Kafka's container: see docs/docker.md", path))
 	}
 }
