@@ -53,7 +53,7 @@ func TestAutoUnmountedOnlyReplica(t *testing.T) {
 		n.shell("mv " + dir + " volume && mkdir " + dir)
 		held := n.startHeld(reason)
 		held.wait(t, "check that the disk is mounted")
-		held.wait(t, "so restart it")
+		held.wait(t, "if format is waiting, restart it")
 		n.shell("rmdir " + dir + " && mv volume " + dir)
 		killServers(held)
 	}

@@ -30,11 +30,12 @@ func checkPasswords(conf *config.Config, arguments []string) *problem.Problem {
 		return nil
 	}
 	return &problem.Problem{
-		What: "cannot create a cluster in which the text of a variable would log in",
+		What: "cannot create the cluster, because a password is an unexpanded variable, and anyone " +
+			"could log in with that text",
 		Where: fmt.Sprintf("a variable was not replaced in the %s %s of --add-scram",
 			problem.ForCount(users, "password of user", "passwords of users"), strings.Join(users, ", ")),
 		Fix: problem.Lines(
-			"in a shell, put the value of --add-scram in double quotes, because single quotes keep the name of a variable",
+			"in a shell, put the value of --add-scram in double quotes, because variables are not expanded in single quotes",
 			"in a pod, write $(NAME), and define that variable in the container's env",
 			"config providers do not apply to this option; if that text is meant as the password, choose another one",
 		),

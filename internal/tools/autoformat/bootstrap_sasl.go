@@ -48,7 +48,8 @@ func (n *node) planMeeting() (meeting, error) {
 		m.alternative = alternative
 		return m, nil
 	}
-	m.obstacle = fmt.Sprintf("empty controllers cannot meet on the listener %s: only Kafka serves %s", name, m.unserved)
+	m.obstacle = fmt.Sprintf("empty controllers cannot talk to each other on the listener %s: "+
+		"only Kafka serves %s", name, m.unserved)
 	m.wayOut, err = n.manualBootstrap()
 	return m, err
 }

@@ -33,8 +33,8 @@ const (
 )
 
 func TestControllerThatCannotMeet(t *testing.T) {
-	const onlyJoins = "error\n.*this node only joins, because empty controllers cannot meet on the listener C: " +
-		"only Kafka serves GSSAPI: n2:9093: connection refused.*only for a new cluster, "
+	const onlyJoins = "error\n.*this node only joins, because empty controllers cannot talk to each other " +
+		"on the listener C: only Kafka serves GSSAPI: n2:9093: connection refused.*only for a new cluster, "
 	const command = `kstorage format --config F --cluster-id \S{22}`
 	for name, c := range map[string]struct {
 		settings []string

@@ -92,7 +92,7 @@ func (n *node) whyJoinOnly(oldClusterFile string) string {
 	case n.noBootstrap != nil:
 		return "it is configured for a migration from ZooKeeper"
 	case n.Format.ClusterID != nil:
-		return n.Format.ClusterIDFrom + " gives a cluster id, and an old id must never get an empty log"
+		return n.Format.ClusterIDFrom + " gives a cluster id, and --auto never creates a cluster with a given id"
 	case oldClusterFile != "":
 		return oldClusterFile + " shows that it has been part of a cluster"
 	case n.self == "":

@@ -62,7 +62,7 @@ func (n *node) addDirectories() (Result, error) {
 		return Result{Outcome: Nothing, Plan: plan}, err
 	}
 	note := fmt.Sprintf("The node was formatted for a newer release than Kafka %v, and has not run. It keeps its ids, "+
-		"voters, users and log. The other controllers may need the same.", n.rewriteFor)
+		"voters, users and log. You may have to run this command on the other controllers too.", n.rewriteFor)
 	return Result{Outcome: Rewritten, Plan: plan, Notes: append(n.found(), note)}, nil
 }
 

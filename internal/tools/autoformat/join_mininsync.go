@@ -34,7 +34,7 @@ const minInSyncKey = "min.insync.replicas"
 const raceTime = 500 * time.Millisecond
 
 // controllersLine prevents the obvious repair, which has no effect.
-const controllersLine = "on the controllers, the line counts only before their first start"
+const controllersLine = "setting it in the controllers' server.properties has no effect after their first start"
 
 // overriddenMinInSync says that the broker's value has no effect, or returns "".
 func overriddenMinInSync(conf *config.Config, image *metadata.Image) string {
@@ -126,7 +126,8 @@ func (n *joiningNode) sendMinInSync(ctx context.Context, leader *remote.Client) 
 		return err
 	}
 	n.clusterChange = fmt.Sprintf("The cluster is new, so this broker %s its %s=%d (%s) for all brokers. From then on, "+
-		"the stored value overrides the files of the brokers.", verb, minInSyncKey, wanted, n.Config.Source(minInSyncKey))
+		"the stored value overrides server.properties on each broker.",
+		verb, minInSyncKey, wanted, n.Config.Source(minInSyncKey))
 	return err
 }
 

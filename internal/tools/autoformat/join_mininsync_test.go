@@ -24,15 +24,15 @@ var (
 )
 
 const storedNote = `\nnote: [^\n]* this broker has stored its min.insync.replicas=3 \(F line 7\) ` +
-	`[^\n]*overrides the files[^\n]*$`
+	`[^\n]*overrides server.properties[^\n]*$`
 
 // The broker's file has min.insync.replicas=3, and the cluster has 1.
 func TestFirstBrokerStoresItsMinInSync(t *testing.T) {
 	const (
 		stores = "passes" + storedNote
-		waits  = waitsFor + "the cluster to get min.insync.replicas=3.*only before their first start" +
+		waits  = waitsFor + "the cluster to get min.insync.replicas=3.*after their first start" +
 			".*raise the cluster's value: kafka-configs.sh --bootstrap-controller n2:9093 --alter "
-		warns = "passes\nmin.insync.replicas=3 .* has no effect.*only before their first start" +
+		warns = "passes\nmin.insync.replicas=3 .* has no effect.*after their first start" +
 			".*only while no partition is offline: kafka-configs.sh [^\n]*$"
 		alter = kmsg.IncrementalAlterConfigs
 	)

@@ -141,7 +141,8 @@ func (n *joiningNode) fixProtections(lacking []protection) (steps []string) {
 		steps = append(steps, "on all controllers, set "+p.key+"="+p.value)
 	}
 	if slices.Contains(lacking, standardAuthorizer) {
-		steps = append(steps, "there, list the user of each node and administrator in super.users (docs/security.md)",
+		steps = append(steps, "on all controllers, list the user of each node and "+
+			"administrator in super.users (docs/security.md)",
 			security.AnonymousCaveat)
 	}
 	return append(steps, "then restart the controllers, one at a time")

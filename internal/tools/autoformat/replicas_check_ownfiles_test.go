@@ -229,11 +229,11 @@ func TestBrokerAsksTheLeaderUnlessItHasItsReplicas(t *testing.T) {
 			b.drainD2()
 			b.createPartition("d1/new-0")
 			b.dropD2()
-		}, unknown + "its metadata log does not know its partition new-0"},
+		}, unknown + "it has the partition new-0, which is not in its metadata log"},
 		{"log that is hardly fetched again", func(b *usedBroker) {
 			b.image = metadata.NewImage()
 			b.replay(&record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(features.LatestKafka)})
-		}, unknown + "its metadata log does not know its partition a-0"},
+		}, unknown + "it has the partition a-0, which is not in its metadata log"},
 		{"log that is hardly fetched again, beside replicas that were given up", func(b *usedBroker) {
 			neverRan(b)
 			b.image = imageAt(b.t, "4.4")
@@ -323,7 +323,8 @@ func TestCombinedNodeWithoutItsLog(t *testing.T) {
 		b := newUsedBroker(t, "broker,controller")
 		b.remove(logName)
 		b.write("m/bootstrap.checkpoint", "")
-		b.expect(b.options(), "error.*check that the disk is mounted\nwithout its metadata log.*disaster-recovery.md")
+		b.expect(b.options(), "error.*check that the disk is mounted\n"+
+			"do not start this node without its metadata log.*disaster-recovery.md")
 
 		n := b.node()
 		n.replicas.Loss = &lostreplicas.Loss{HasMetadataRecords: evidence.No()}
@@ -456,6 +457,6 @@ func TestCombinedNodeWithAnEmptyLogIsToldNotToVote(t *testing.T) {
 		b := newUsedBroker(t, "broker,controller")
 		b.remove(logName)
 		b.write(logName+"/00000000000000000000.log", "")
-		b.expect(b.online(), "error.*--accept-lost-replicas.*must not complete a majority")
+		b.expect(b.online(), "error.*--accept-lost-replicas.*to give the quorum a majority")
 	})
 }

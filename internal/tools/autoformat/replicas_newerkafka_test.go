@@ -52,7 +52,7 @@ func (b *usedBroker) appendToLog(entries ...record.Entry) {
 
 func TestFormattedBrokerUnderANewerKafka(t *testing.T) {
 	const (
-		harmless = `nothing\nthe metadata log has [^\n]*The guards do not need it[^\n]*$`
+		harmless = `nothing\nthe metadata log has [^\n]*The checks for lost replicas do not need it[^\n]*$`
 		misses   = `nothing\nthe metadata log has [^\n]*can therefore miss[^\n]*dropped[^\n]*$`
 		lost     = `error.*because this broker has lost replicas`
 		upgrade  = `.*\nif Kafka is newer than kstorage, upgrade kstorage[^\n]*\nto wait longer[^\n]*$`

@@ -52,7 +52,7 @@ func TestOnlyReplicaOnAnUnmountedDisk(t *testing.T) {
 		waits = `error.*the replicas of broker 1, [^\n]*/d\d is not formatted, and a missing disk has the only replica of `
 		ways  = `\ncheck that the disk is mounted[^\n]*\nonly if that disk is lost[^\n]*--accept-lost-replicas\n`
 		drop  = `[^\n]*take [^\n]*/d\d out of log.dirs instead\n`
-		again = `a run that waits does not notice these changes, so restart it\n`
+		again = `if format is waiting, restart it, because it does not notice these changes\n`
 		warns = `.*another disk, which had the only replica of `
 	)
 	metadataInD1 := func(b *usedBroker) {

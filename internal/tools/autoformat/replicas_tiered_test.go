@@ -18,7 +18,8 @@ const (
 	segmentsOfB = `without a replica, Kafka would delete all remote segments of b-0\. To keep them, see "If a tiered ` +
 		`partition has lost all replicas" in docs/tiered-storage.md\n`
 	mountFirst     = `check that all disks are mounted and in log.dirs[^\n]*\n`
-	giveUpSegments = `only to give up the remote segments too, run: [^\n]*--accept-lost-replicas\na run that waits [^\n]*`
+	giveUpSegments = `only to give up the remote segments too, run: [^\n]*--accept-lost-replicas\n` +
+		`if format is waiting, [^\n]*`
 	waitsForTiered = `error.*the replicas of broker 1, [^\n]* Kafka would delete all remote segments of b-0\n`
 	waitsForDisk   = waitsForTiered + mountFirst + segmentsOfB + giveUpSegments + `\nto wait longer[^\n]*$`
 )

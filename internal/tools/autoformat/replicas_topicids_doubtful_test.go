@@ -266,7 +266,7 @@ func TestWarningWithoutALeaderNamesAllPartitions(t *testing.T) {
 				list += topic + " 0 7\n"
 			}
 			b.write("d1/"+highWatermarksName, list)
-			b.expect(writing(b.online()), `nothing\n.*who leads them: t00-0, [^(]*, t11-0 \(.*`+c.advice)
+			b.expect(writing(b.online()), `nothing\n.*broker leads them: t00-0, [^(]*, t11-0 \(.*`+c.advice)
 		})
 	}
 }

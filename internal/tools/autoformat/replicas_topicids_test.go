@@ -28,7 +28,7 @@ const (
 	waitsForIDOfB = `error.*the replicas of broker 1, [^\n]* lack partition.metadata: b-0\n` + wayToIDs
 	wayToIDs      = `if an interrupted copy [^\n]*b-0\n(if these partitions are intact [^\n]*\n)?` +
 		`otherwise write the missing files: kstorage format --auto --config F --write-topic-ids\n` +
-		`a run that waits [^\n]*(\nto wait longer[^\n]*)?$`
+		`if format is waiting, [^\n]*(\nto wait longer[^\n]*)?$`
 )
 
 func idFile(topic byte) string { return "version: 0\ntopic_id: " + kafkaid.String(uuid.UUID{topic}) }
@@ -294,7 +294,7 @@ func TestNewLogDoesNotVouchForADamagedPartition(t *testing.T) {
 			b.remove("d1/a-0")
 			b.image = imageAt(b.t, "4.4")
 			b.saveLog()
-			b.expect(b.options(), `error.*waits for a leader.*does not know its partition b-0`)
+			b.expect(b.options(), `error.*waits for a leader.*partition b-0, which is not in its metadata log`)
 		})
 	}
 }

@@ -58,7 +58,7 @@ func (g *Guard) judgeOldSession(view Cluster, endangered []replica) *problem.Pro
 	fix := "if that takes longer than broker.session.timeout.ms, check that the quorum commits: " +
 		view.Controller.Kstorage("status").String()
 	if !view.IDInUse.IsNo() {
-		fix += fmt.Sprintf("\nif it does, another broker has node.id %d", id)
+		fix += fmt.Sprintf("\nif the quorum is healthy, another broker has node.id %d", id)
 	}
 	return &problem.Problem{
 		What:  fmt.Sprintf("the old session of broker %d to expire", id),
@@ -111,7 +111,8 @@ func (g *Guard) doubtAbout(image *metadata.Image, endangered []replica) string {
 	for _, r := range endangered {
 		leadsCleanly := couldLead(&r.Partition, g.Config.NodeID, func() bool { return false })
 		if unclean := electsUncleanly(image, r.topic, g.Config); unclean.IsUnknown() && !leadsCleanly {
-			return "if unclean elections are off, write false in place of this unknown value: " + unclean.Reason() + "\n"
+			return "kstorage cannot see whether unclean leader elections are on. If they are off, " +
+				"set this to false: " + unclean.Reason() + "\n"
 		}
 	}
 	return ""

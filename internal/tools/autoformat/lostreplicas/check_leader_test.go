@@ -94,7 +94,8 @@ func TestUnknownSettingMayAllowUncleanElections(t *testing.T) {
 	conf.LogDirs = []string{conf.MetadataLogDir}
 	g := guardOf(t, conf)
 	offline := metadata.Partition{Replicas: metadata.BrokersOf(3, 4), ISR: metadata.BrokersOf(4)}
-	matches(t, g.ReasonToWait(clusterOf(offlineCluster(t, offline))).Fix, "if unclean elections are off.*"+key)
+	matches(t, g.ReasonToWait(clusterOf(offlineCluster(t, offline))).Fix,
+		"kstorage cannot see whether unclean .* set this to false: "+key)
 
 	for name, kind := range map[string]int8{"orders": config.OfTopic, "": config.OfServer, "3": config.OfServer} {
 		image := offlineCluster(t, offline)

@@ -62,7 +62,7 @@ func (d disks) hasReplicas(log ownLog, broker int32) evidence.Fact {
 			present = append(present, c.Partitions...)
 		}
 		if names := unknownPartitions(view, present); len(names) > 0 {
-			return evidence.Unknown("its metadata log does not know its partition %s", names[0])
+			return evidence.Unknown("it has the partition %s, which is not in its metadata log", names[0])
 		}
 	}
 	return d.hasReplicasOnSameDisks(missing, broker)
