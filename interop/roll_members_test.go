@@ -130,7 +130,7 @@ func TestPlanSecured(t *testing.T) {
 	allow("--cluster --operation ALTER_CONFIGS")
 	run(alice, enableELR+" --wait").require(t, 0, `min.insync.replicas=2 is now stored`)
 	run(alice, "kfeatures disable --feature eligible.leader.replicas.version").require(t, 0, `was disabled`)
-	run(withoutLog, enableELR).require(t, 0, `(?s)was upgraded to 1.*by the cluster's value, 2`)
+	run(withoutLog, enableELR).require(t, 0, `(?s)was upgraded to 1.*by the cluster-wide default, 2`)
 
 	servers[1].kill()
 	run(toController, "kstorage unregister 4").require(t, 1, `replicas of 2 partitions \(orders-0, orders-1\)`)

@@ -155,7 +155,7 @@ func TestStepOfVotersThatCheckNoHostNames(t *testing.T) {
 		}
 		q.startAll()
 		v := q.voters[0]
-		v.kfeatures(ipAddresses, makeDynamic+option).require(t, 1, uncertified, "pass a voter's file with --config")
+		v.kfeatures(ipAddresses, makeDynamic+option).require(t, 1, uncertified, "a voter's server.properties with --config")
 		machine := cli.Machine()
 		machine.CalledAs = program
 		machine.Dial = v.dial

@@ -45,7 +45,7 @@ func TestStepThatReplacesAddresses(t *testing.T) {
 				run := func(command string) outcome { return q.voters[0].kfeatures(ipAddresses, command) }
 				for _, command := range []string{"plan", "upgrade"} {
 					got := run(command + " --release-version 4.1")
-					got.require(t, 0, "kraft.version=1 is left out", "beside its other listeners, as in CONTROLLER://")
+					got.require(t, 0, "kraft.version=1 is left out", "keeping its other listeners, as in CONTROLLER://")
 					got.require(t, 0, c.named...)
 				}
 				q.requireKRaftVersion(ipAddresses, 0)

@@ -76,7 +76,7 @@ func TestLoopbackListBesideBrokerOnAnotherMachine(t *testing.T) {
 		q.advertiseInTurn([]string{"4f2a9c:9093"}) // the voter's list does not show that the broker reaches that name
 		q.voters[0].resolved = map[string]string{"4f2a9c:9093": "kafka1:9093"}
 		q.voters[0].kfeatures(left[:1], guideLine).
-			require(t, 0, stepIsLeftOut, "write it into the controller.quorum.voters of the voters too")
+			require(t, 0, stepIsLeftOut, "write that address into the controller.quorum.voters of the voters too")
 
 		q.voters[0].configure("controller.quorum.voters=1@kafka1:9093")
 		q.advertiseInTurn(threeMachines[:1])

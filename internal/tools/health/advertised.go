@@ -21,9 +21,9 @@ const newAddressesPage = `"If all controllers have new addresses" in ` + recover
 
 // FixAddressesInLog is a line of the fix for an outage. Only a leader reports the voter set, so a client cannot see
 // whether that is the cause.
-const FixAddressesInLog = "only if you have started all voters of a dynamic quorum, and they exit or keep no leader: " +
-	"their log may have old or wrong addresses, such as localhost, which corrected files do not change; see " +
-	newAddressesPage
+const FixAddressesInLog = "only if you have started all voters of a dynamic quorum, and they exit or cannot keep " +
+	"a leader: their metadata log may have old or wrong addresses, such as localhost. Correcting server.properties " +
+	"does not change those; see " + newAddressesPage
 
 // mayHaveWrongAddresses reports whether the addresses in the log may be the cause of an outage. A Kafka voter that
 // reaches itself at the address of another one may exit. The remaining ones have then loaded no metadata since their
@@ -47,8 +47,8 @@ const fixSharing = "give each its own address in advertised.listeners, and resta
 
 // conflict adds the effects on a static quorum to a result of sharing.
 func conflict(shared string) string {
-	return shared + ", so a broker of Kafka 4.2 or newer can lose the leader, and as a dynamic quorum they may never " +
-		"elect a leader again"
+	return shared + ", so a broker of Kafka 4.2 or newer can lose the leader. If the quorum becomes dynamic, " +
+		"these voters may never elect a leader again"
 }
 
 // sharedAddressWarnings warns if several voters advertise one address on their first controller listener.
@@ -65,9 +65,9 @@ func (v *View) sharedAddressWarnings() []string {
 	if address == "" {
 		return nil
 	}
-	return []string{fmt.Sprintf("the %s have the same address, %s, in the metadata log, so the quorum may elect no "+
-		"leader after a restart, even with corrected files; before you correct advertised.listeners and restart "+
-		"them, read %s", problem.Named("voter", voters), address, newAddressesPage)}
+	return []string{fmt.Sprintf("the %s have the same address, %s, in the metadata log, so the quorum may be "+
+		"unable to elect a leader after a restart, even if you correct server.properties; before you correct "+
+		"advertised.listeners and restart them, read %s", problem.Named("voter", voters), address, newAddressesPage)}
 }
 
 // sharedOnAllListeners returns an address that several voters have, unless a listener tells all voters apart. The

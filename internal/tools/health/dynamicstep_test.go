@@ -58,7 +58,7 @@ func TestAdviceTakesNoExampleFromTheLeadersEntry(t *testing.T) {
 		"x:1 b:1 c:1": "CONTROLLER://HOST:PORT",
 	} {
 		want := "take the address by which the other nodes list it in controller.quorum.voters, and write that into its " +
-			"advertised.listeners, beside its other listeners, as in " + example + "\nthen restart one voter at a time, " +
+			"advertised.listeners, keeping its other listeners, as in " + example + "\nthen restart one voter at a time, " +
 			"and wait ten seconds after the last restart\nif Kafka's image refuses advertised.listeners, see docs/dynamic-quorum.md"
 		if got := stepOf(WithRelease, "private:1 b:1 c:1", advertised).Obstacle(); !strings.HasSuffix(got, want) {
 			t.Errorf("%s: %q", advertised, got)

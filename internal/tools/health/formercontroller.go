@@ -34,6 +34,6 @@ func (v *View) formerControllerFix(n *Node) string {
 		return UnregisterFormerController(v.Connection, n.ID)
 	}
 	return fmt.Sprintf("if node %d is now only a broker, leave that broker running; "+
-		"a Kafka leader cannot unregister its controller below 4.4-IV2\n"+
+		"a Kafka leader cannot unregister its controller below metadata.version 4.4-IV2\n"+
 		"on its machine, with a new directory, %s", n.ID, UnregisterWayOut)
 }

@@ -99,12 +99,12 @@ type Registrations struct{ Broker, Controller bool }
 
 // UnregisterWayOut is the advice for a controller that a Kafka leader cannot unregister.
 const UnregisterWayOut = "start a controller of the new release with this node.id, formatted with " +
-	"--no-initial-controllers and without auto-join: it renews the registration\n" +
+	"--no-initial-controllers and without auto-join: it replaces the old registration with one of the new release\n" +
 	"then stop that controller; once metadata.version is 4.4-IV2, it can be unregistered"
 
 // staticVoterWayOut is the advice for a static voter that is gone. The quorum cannot become dynamic without that voter.
 const staticVoterWayOut = "replace it under the same node.id, because a static quorum cannot remove a voter: " +
-	"see docs/replace-a-disk.md"
+	`see "A controller of a static quorum" in docs/replace-a-disk.md`
 
 // CanUnregister returns the registrations of a node that is gone, or why they must stay. The watch must have lasted all
 // of WatchTime, unless the node is up. force skips only the check that the broker has no replicas.

@@ -89,13 +89,13 @@ func (m minimums) harm() string {
 	}
 	switch {
 	case m.others != nil && m.ofCluster != NotSet:
-		return fmt.Sprintf("replaces the min.insync.replicas of %s by the cluster's value, %d",
+		return fmt.Sprintf("replaces the min.insync.replicas of %s by the cluster-wide default, %d",
 			problem.Named("broker", m.others), m.ofCluster)
 	case m.others != nil:
 		return fmt.Sprintf("needs one min.insync.replicas for all brokers, but their values range from %d to %d",
 			slices.Min(m.present), slices.Max(m.present))
 	case m.ofCluster != NotSet:
-		return fmt.Sprintf("replaces any dynamic min.insync.replicas of %s by the cluster's value, %d",
+		return fmt.Sprintf("replaces any dynamic min.insync.replicas of %s by the cluster-wide default, %d",
 			brokers, m.ofCluster)
 	}
 	return fmt.Sprintf("may weaken acks=all: it replaces the min.insync.replicas of %s, which is not known", brokers)
@@ -123,7 +123,7 @@ func (v *View) minISRObstacle(l features.Level) string {
 	case m.staysTheSame():
 		return ""
 	case m.ofCluster != NotSet:
-		return "it " + m.harm() + advice("to give each broker the cluster's value, run", enable)
+		return "it " + m.harm() + advice("to give each broker the cluster-wide default, run", enable)
 	}
 	setValue := SetMinISRCommand(v.KafkaConnection, "N")
 	if m.others != nil {
@@ -185,7 +185,7 @@ type StoreRefusal struct {
 // StoreObstacle is Obstacle for the feature after a refusal.
 func (v *View) StoreObstacle(l features.Level, r StoreRefusal) string {
 	value := fmt.Sprint(v.MinISRToStore())
-	needs := fmt.Sprintf("it needs the brokers' min.insync.replicas=%s as the cluster's value, ", value)
+	needs := fmt.Sprintf("it needs the brokers' min.insync.replicas=%s as the cluster-wide default, ", value)
 	if r.Denied {
 		return needs + "which this user may not store" +
 			advice("run this as a user with the ALTER_CONFIGS permission on the cluster", v.enableCommand(l))
@@ -213,8 +213,8 @@ func StoreText(value int, isPreview bool) string {
 	if isPreview {
 		verb = "would be"
 	}
-	return fmt.Sprintf("for eligible leader replicas, the brokers' min.insync.replicas=%d %s stored as the cluster's "+
-		"value, which overrides their files", value, verb)
+	return fmt.Sprintf("for eligible leader replicas, the brokers' min.insync.replicas=%d %s stored as the "+
+		"cluster-wide dynamic default, which overrides their server.properties", value, verb)
 }
 
 func (v *View) enableCommand(l features.Level) shell.Command {

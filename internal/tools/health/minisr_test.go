@@ -111,7 +111,7 @@ func TestWayOutForTheMinimum(t *testing.T) {
 		"a broker's own value": {nil, func(v *View) {
 			v.DefaultMinISR = evidence.Of(2)
 			v.Node(5).DynamicMinISR = evidence.Of(3)
-		}, "\nto give each broker the cluster's value, run:" + enable},
+		}, "\nto give each broker the cluster-wide default, run:" + enable},
 	} {
 		v := cluster{voters: ids(1, 2, 3), brokers: ids(4, 5), down: test.down}.view()
 		v.Connection = shell.Target{"OURS"}

@@ -22,11 +22,11 @@ func (c *Census) mayLackFirstLeader(cause Cause) bool {
 
 // formatMistakes returns the lines of a fix that name the mistakes after which a new cluster elects no leader.
 func formatMistakes() string {
-	return fmt.Sprintf("if the cluster is new, the cause may be one of three mistakes of format:\n"+
+	return fmt.Sprintf("if the cluster is new, the cause may be one of three mistakes in formatting it:\n"+
 		"- the controllers have different cluster ids; on each one, run: %v\n"+
 		"- their --initial-controllers differ, such as in a directory id; on each one, save the output of %v, "+
 		"and then run: %v\n"+
-		"- all have --no-initial-controllers; then this finds no initial voters on any of them: %v",
+		"- all were formatted with --no-initial-controllers; this command then finds no initial voters on any of them: %v",
 		shell.FileOfAnyNode().Kstorage("info"),
 		shell.Kstorage("check", "--json", "DIR"), shell.Kstorage("check", "FILE1", "FILE2", "FILE3"),
 		shell.Kstorage("check", "DIR"))

@@ -32,7 +32,7 @@ func TestMistakesOfFormatAreNamedOnlyIfTheClusterMayBeNew(t *testing.T) {
 	} {
 		s := NewStatus(nil, Requirements{})
 		s.AddCensus(test.census)
-		if strings.Contains(s.Outage.Fix, "three mistakes of format") != test.want {
+		if strings.Contains(s.Outage.Fix, "three mistakes in formatting") != test.want {
 			t.Errorf("%s: %+v", test.name, s.Outage)
 		}
 	}

@@ -23,10 +23,10 @@ func (v *View) AdditionFixes(wanted int) (fixes []string) {
 		switch {
 		case votes && v.Watch.state(voter) == Down:
 			fixes = append(fixes, fmt.Sprintf("node %d runs with another directory id than voter %d has; if its old disk "+
-				"is lost, run this on its machine, with its file: %s", n.ID, n.ID, addCommand))
+				"is lost, run this on its machine, with its server.properties: %s", n.ID, n.ID, addCommand))
 		case !votes && n.Controller.IsYes() && len(q.Voters) < wanted:
 			fixes = append(fixes, fmt.Sprintf("controller %d is an observer; to make it a voter, "+
-				"run this on its machine, with its file: %s", n.ID, addCommand))
+				"run this on its machine, with its server.properties: %s", n.ID, addCommand))
 		}
 	}
 	return fixes

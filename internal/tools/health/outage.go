@@ -166,7 +166,7 @@ func (c *Census) fixRecover() string {
 	}
 	byEpoch := func(a, b Contact) int { return cmp.Compare(numberOf(a.Epoch), numberOf(b.Epoch)) }
 	newest := slices.MaxFunc(running, byEpoch)
-	return fmt.Sprintf("stop the running controllers, and on %v, print a recovery plan with its file: %v\n"+
+	return fmt.Sprintf("stop the running controllers, and on %v, print a recovery plan with its server.properties: %v\n"+
 		"see %s, or for containers docs/docker.md or docs/kubernetes.md",
 		newest, shell.FileOfAnyNode().Kstorage("recover"), recoveryPage)
 }

@@ -147,7 +147,7 @@ func TestLatest(t *testing.T) {
 		"a broker's own value is deleted": {func(v *View) {
 			v.DefaultMinISR = evidence.Of(2)
 			v.Node(5).DynamicMinISR = evidence.Of(3)
-		}, safe, "of broker 5 by the cluster's value, 2"},
+		}, safe, "of broker 5 by the cluster-wide default, 2"},
 	} {
 		v := upgradable()
 		test.change(v)
@@ -194,8 +194,8 @@ func TestClaimMayBeUnstable(t *testing.T) {
 
 func TestConsequences(t *testing.T) {
 	for want, level := range map[string]features.Level{
-		"by the cluster's value": {Name: metadata.EligibleReplicasFeature, Level: 1},
-		"may be one-way":         metadataLevel(features.LatestKafka + 7),
+		"by the cluster-wide default": {Name: metadata.EligibleReplicasFeature, Level: 1},
+		"may be one-way":              metadataLevel(features.LatestKafka + 7),
 	} {
 		v := upgradable()
 		v.Levels = []features.Level{metadataLevel(features.LatestKafka)}
@@ -351,7 +351,7 @@ func TestLatestWarnsOfANewerRelease(t *testing.T) {
 		file.UnstableLevels = isUnstable
 		n.File = evidence.Of(file)
 		p := v.PlanLatest(LatestTargets(v))
-		if warns := strings.Contains(text(p), "the levels of node 5 go beyond"); warns == isUnstable {
+		if warns := strings.Contains(text(p), "the feature levels of node 5 go beyond"); warns == isUnstable {
 			t.Errorf("unstable levels enabled: %v\n%s", isUnstable, text(p))
 		}
 	}

@@ -39,19 +39,20 @@ func (s DynamicStep) describe(doubtful []addressing.Replacement) string {
 	for _, r := range doubtful {
 		voters = append(voters, addressChange(r, s.failure(r)))
 	}
-	effect := "It stores the advertised addresses, and can lose its leader if they fail"
+	effect := "It stores the advertised addresses, and can lose its leader if the voters cannot be reached there"
 	if s.mayBeOnOneMachine() {
 		effect = "It stores the advertised addresses, and " + s.doubtOfOneMachine()
 	}
 	lines := []string{
 		fmt.Sprintf("a dynamic quorum would look for %s. %s", strings.Join(voters, ", "), effect),
 		"first put the voters' hosts and ports into each broker's controller.quorum.bootstrap.servers, and restart one " +
-			"broker at a time, or a broker of Kafka 4.2 or newer can keep looking for a voter at its former address",
-		"for each such voter, take the address by which the other nodes list it in controller.quorum.voters, and write " +
-			"that into its advertised.listeners, beside its other listeners, as in " + s.example(doubtful),
+			"broker at a time; otherwise a broker of Kafka 4.2 or newer can keep looking for a voter at its former address",
+		"for each voter named above, take the address by which the other nodes list it in controller.quorum.voters, " +
+			"and write that into its advertised.listeners, keeping its other listeners, as in " + s.example(doubtful),
 	}
 	if s.mayBeOnOneMachine() {
-		lines = append(lines, "write it into the controller.quorum.voters of the voters too, so that this command sees it")
+		lines = append(lines, "write that address into the controller.quorum.voters of the voters too, "+
+			"so that this command sees it")
 	}
 	lines = append(lines,
 		"then restart one voter at a time, and "+awaitNewAddress,
@@ -67,13 +68,13 @@ func (s DynamicStep) otherWaysOut(doubtful []addressing.Replacement) (lines []st
 	}
 	if slices.ContainsFunc(doubtful, func(r addressing.Replacement) bool { return s.Uncertified[r.NodeID] }) {
 		lines = append(lines, "if neither the voters nor the brokers check host names in certificates, run this command "+
-			"with their settings instead: pass a voter's file with --config, and no --command-config")
+			"with their settings instead: pass a voter's server.properties with --config, and no --command-config")
 	}
 	if slices.ContainsFunc(doubtful, func(r addressing.Replacement) bool { return s.Unreached[r.NodeID].JavaMayResolve }) {
 		// A line on this machine alone would also pass a name that no node resolves, so the condition comes first.
-		lines = append(lines, "unlike Kafka, kstorage cannot load the modules of /etc/nsswitch.conf. Keep such a name only "+
-			"if getent hosts NAME resolves it on all nodes. In that case, add it to /etc/hosts on this machine, so that the "+
-			"command can check it. Each kstorage node needs that line too")
+		lines = append(lines, "unlike Kafka, kstorage cannot load the modules of /etc/nsswitch.conf. If this command "+
+			"cannot resolve a name, keep it only if getent hosts NAME resolves it on all nodes. In that case, add it to "+
+			"/etc/hosts on this machine, so that the command can check it. Each kstorage node needs that line too")
 	}
 	return lines
 }
@@ -106,8 +107,8 @@ func (v *View) undecidedWarning(l features.Level) string {
 	if v.Step.Postponed {
 		why = fmt.Sprintf("the voters show their addresses only from %v on", ControllerRegistration)
 	}
-	return fmt.Sprintf("%v is undecided, because %s. The upgrade raises it only if it sees that they are safe, and "+
-		"that cannot be undone", l, why)
+	return fmt.Sprintf("%v is undecided, because %s. The upgrade raises it only if it sees that the addresses are "+
+		"safe for a dynamic quorum. Raising it cannot be undone", l, why)
 }
 
 // StepWarning returns the warning for a step without an obstacle. It names the addresses that change.
@@ -136,8 +137,8 @@ func (v *View) checkAddresses(s DynamicStep) string {
 		return ""
 	}
 	status := shell.Kstorage("status", "--bootstrap-controller", cmp.Or(s.entries(), "VOTERS"))
-	return ". Each voter needs its own in advertised.listeners, at which all nodes reach it, such as the one in " +
-		"controller.quorum.voters" + v.IfControllersServe(fmt.Sprintf("; to check that, run: %v", status))
+	return ". Each voter needs its own address in advertised.listeners, at which all nodes reach it, such as the one " +
+		"in controller.quorum.voters" + v.IfControllersServe(fmt.Sprintf("; to check that, run: %v", status))
 }
 
 // entries returns the listed addresses, which are on the first controller listener.

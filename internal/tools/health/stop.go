@@ -126,8 +126,8 @@ func (v *View) quorumObstacles(r StopRequest) []string {
 	remaining, unreachable := v.votersWithout(r.NodeID)
 	switch {
 	case v.needsDowntime(r.NodeID) && !r.AllowDowntime:
-		return []string{fmt.Sprintf("a quorum of %s has no majority without it: add voters, or, only for a restart, pass "+
-			"--allow-downtime to accept that the quorum has no leader while the node is down",
+		return []string{fmt.Sprintf("a quorum of %s has no majority without it: add voters first. If you only restart the "+
+			"node, you can instead pass --allow-downtime to accept that the quorum has no leader while the node is down",
 			problem.Counted(len(voters), "voter"))}
 	case v.needsDowntime(r.NodeID):
 		return slices.Concat(v.downtimeObstacles(), unreachable)
@@ -223,8 +223,8 @@ func (e *stopEffects) add(p *Partition, minimums map[int32]evidence.Value[int], 
 // offlineSentence refers to elect, whose steps may ask for the very stop that this check refuses.
 func (e *stopEffects) offlineSentence() []string {
 	verb := problem.ForCount(e.offline.Names, "is", "are")
-	return e.offline.sentence(fmt.Sprintf("%s offline already: for offline partitions, the steps of %v replace this check",
-		verb, shell.Kstorage("elect")))
+	return e.offline.sentence(fmt.Sprintf("%s offline already: for offline partitions, follow the steps that %v prints "+
+		"instead of this check", verb, shell.Kstorage("elect")))
 }
 
 // checkPartitions returns the obstacles among the partitions of the node. unavailable has warnings about the partitions
@@ -259,7 +259,7 @@ func (v *View) checkPartitions(r StopRequest, stale map[int32]*Tally) (obstacles
 		obstacles = append(obstacles, v.ownCopiedAddress(r.NodeID)...)
 	}
 	wayOut := "allow this client to describe the configurations of brokers and topics, " +
-		"or pass the highest value of any broker, also a dynamic one, with --min-insync-replicas"
+		"or pass the highest value of any broker, including dynamic values, with --min-insync-replicas"
 	if r.MinISR != NotSet {
 		wayOut = "allow this client to describe the configurations of topics, or wait until all replicas are in sync"
 	}

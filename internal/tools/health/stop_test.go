@@ -89,7 +89,7 @@ func TestCanStop(t *testing.T) {
 		"a partition of others":               {cluster: with(partition(ids(5, 6), nil, 0)), id: 4},
 		"one replica":                         {cluster: with(partition(ids(4), ids(4), 0)), id: 4, warning: "offline"},
 		"an offline partition": {cluster: with(partition(brokers, nil, 1)), id: 4,
-			no: "1 partition (t-0) is offline already: for offline partitions, the steps of kstorage elect replace this"},
+			no: "1 partition (t-0) is offline already: for offline partitions, follow the steps that kstorage elect prints"},
 		"no replica to spare": {
 			cluster: with(partition(ids(4, 5), ids(4, 5), 0)), id: 4, warning: "refuse acks=all"},
 		"none to spare, and one is missing": {cluster: with(partition(brokers, ids(4, 5), 3)), id: 4, no: "below"},
@@ -223,7 +223,7 @@ func TestUnregisterDoesNotAdviseStoppingANeededVoter(t *testing.T) {
 // --can-stop also guards a removal, which cannot finish during the downtime.
 func TestDowntimeIsOfferedOnlyForARestart(t *testing.T) {
 	verdict, _ := CanStop(cluster{voters: ids(1, 2)}.view(), StopRequest{NodeID: 1})
-	if !strings.Contains(verdict.Reason, "only for a restart, pass --allow-downtime") {
+	if !strings.Contains(verdict.Reason, "If you only restart the node, you can instead pass --allow-downtime") {
 		t.Error(verdict.Reason)
 	}
 }

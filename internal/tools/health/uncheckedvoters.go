@@ -44,6 +44,6 @@ func (v *View) RegistrationWarnings(levels []features.Level) []string {
 	if !v.NeedsRegistration(levels) {
 		return nil
 	}
-	return []string{fmt.Sprintf("the voters are not checked yet: the upgrade first goes to %v, at which they register, "+
-		"and then only as far as they allow", ControllerRegistration)}
+	return []string{fmt.Sprintf("the voters are not checked yet: the upgrade first goes to %v, where they register "+
+		"the levels that they support. It then goes only as far as all voters support", ControllerRegistration)}
 }
