@@ -376,7 +376,7 @@ func TestRetryKeepsTheValueOfAnOperator(t *testing.T) {
 			q.setClusterValue(3)
 			return nil
 		})
-		q.run(guideLine).require(q.t, 0, elrLeftOut, "the cluster has just got min.insync.replicas=3")
+		q.run(guideLine).require(q.t, 0, elrLeftOut, "default has just been set to min.insync.replicas=3")
 		q.requireState("3", false)
 	})
 }

@@ -59,7 +59,7 @@ func uncleanOf(described topicDescription, isActiveController bool) election.Unc
 	case isActiveController:
 		return election.Unclean{Allowed: allowed, Inherited: source != kmsg.ConfigSourceDynamicBrokerConfig}
 	}
-	const hidden = "the controller's file can set it, and only --bootstrap-controller shows that file"
+	const hidden = "the controller's server.properties can set it, and only --bootstrap-controller shows that file"
 	return election.Unclean{Allowed: evidence.Unknown(hidden)}
 }
 

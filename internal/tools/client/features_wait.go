@@ -173,7 +173,7 @@ func (w *levelWait) routeVoters(q *health.Quorum, voters []Node) (routed []Node)
 		routed = append(routed, chosen)
 		entryWouldHelp := chosen.member.MustShowID && !n.routeAmong(voters, entries, allEntries).member.MustShowID
 		if entryWouldHelp {
-			w.hintAtEntries = "\nthe advertised addresses do not tell the voters apart, so pass those of " +
+			w.hintAtEntries = "\nthe advertised addresses do not tell the voters apart, so pass the addresses in " +
 				"controller.quorum.voters: --bootstrap-controller " + strings.Join(allEntries, ",")
 		}
 	}

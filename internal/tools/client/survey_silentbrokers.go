@@ -48,14 +48,14 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 			n.Responds = evidence.Is(r.asBroker)
 		case n.Shared != nil: // one warning covers all brokers at that address
 		case n.Broker.IsYes() && n.Unfenced.IsYes(): // the cause may be this machine's network
-			s.unseen("this client does not reach broker %d, so it counts as up because it fetches", n.ID)
+			s.unseen("this client does not reach broker %d, so it counts as up only because it fetches the metadata log", n.ID)
 		}
 	}
 	if unconfirmed {
 		s.warnOfUnreachedBrokers(refusingLogin)
 	}
 	if s.reachedBrokers && len(refusingLogin) > 0 {
-		s.unseen("%s, which counts as no response", s.describeRefusal(refusingLogin))
+		s.unseen("%s, which this check treats as no response", s.describeRefusal(refusingLogin))
 	}
 }
 
@@ -77,7 +77,7 @@ func (s *surveyor) warnOfUnreachedBrokers(refusingLogin []int32) {
 	case len(refusingLogin) > 0:
 		s.unseen("%s, so a broker %s: %s", s.describeRefusal(refusingLogin), countsAsUp, askBroker)
 	default:
-		s.unseen("no broker responds to this client at its advertised address, so one %s: "+
+		s.unseen("no broker responds to this client at its advertised address, so a broker %s: "+
 			"use --bootstrap-server on a machine that reaches all brokers", countsAsUp)
 	}
 }

@@ -38,7 +38,8 @@ func (r Registrations) Unregister(
 	mayBeBroker := has.Broker && seen.Broker.IsUnknown()
 	mayBeController := has.Controller && seen.Controller.IsUnknown()
 	if dryRun && (mayBeBroker || mayBeController) {
-		warn(fmt.Sprintf("only the metadata log shows whether node %d has each of these registrations", id))
+		warn(fmt.Sprintf("this dry run may list a registration that node %d does not have: "+
+			"only the metadata log shows whether it is registered as a broker or as a controller", id))
 	}
 	if refusal != nil || dryRun {
 		return has, t.failed(finding(refusal))

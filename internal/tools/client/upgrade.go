@@ -177,10 +177,11 @@ func (f Features) confirmDynamic(ctx context.Context, v *health.View, refusal er
 	q, err := f.votersAfterUpgrade(ctx)
 	switch {
 	case err != nil && refusal != nil:
-		return clientRefusal(fmt.Sprintf("%v (The quorum may be dynamic anyway. The voters are not confirmed: %s)",
-			refusal, reasons(err)))
+		return clientRefusal(fmt.Sprintf("%v (The quorum may be dynamic anyway. This command could not "+
+			"check that: %s)", refusal, reasons(err)))
 	case err != nil:
-		return clientRefusal("The request was accepted, but the voters are not confirmed: " + reasons(err))
+		return clientRefusal("The request was accepted, but this command could not check that the quorum is now dynamic: " +
+			reasons(err))
 	case q.Dynamic():
 		return nil
 	case refusal != nil:
@@ -209,7 +210,7 @@ func (f Features) votersAfterUpgrade(ctx context.Context) (q *health.Quorum, err
 		if q.Dynamic() || q.HighWatermark > leader.LogEndOffset || time.Since(start) >= health.WatchTime {
 			return nil
 		}
-		return pendingf("node %d may still append the voters", q.LeaderID)
+		return pendingf("node %d may still write the voter set to the metadata log", q.LeaderID)
 	})
 	return q, err
 }

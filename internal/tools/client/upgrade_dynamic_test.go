@@ -189,7 +189,7 @@ func TestRepeatedWarningSaysHowToCheckTheAddresses(t *testing.T) {
 		var warning string
 		warn := func(text string) { warning = text }
 		LevelUpgrade{Levels: levels, ValidateOnly: true, Warn: warn}.Run(t.Context(), cluster, v)
-		if !strings.Contains(warning, "cannot see. Each voter needs its own in advertised.listeners") {
+		if !strings.Contains(warning, "cannot see. Each voter needs its own address in advertised.listeners") {
 			t.Errorf("got %q", warning)
 		}
 	})

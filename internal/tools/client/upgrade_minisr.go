@@ -42,7 +42,8 @@ func (u LevelUpgrade) sendWithELR(ctx context.Context, f Features, v *health.Vie
 		return Outcome{Err: err}
 	}
 	if found != health.NotSet && found != value {
-		change := fmt.Sprintf("the cluster has just got min.insync.replicas=%d, whereas the brokers had %d", found, value)
+		change := fmt.Sprintf("the cluster-wide default has just been set to min.insync.replicas=%d, "+
+			"whereas the brokers had %d", found, value)
 		return u.holdBack(ctx, f, v, i, v.OutdatedObstacle(change))
 	}
 	if u.OnStore != nil {
@@ -59,7 +60,7 @@ func (u LevelUpgrade) sendWithNewView(ctx context.Context, f Features, v *health
 		return Outcome{Err: err}
 	}
 	if v.HasNodeWithoutELR() {
-		const change = "the leader accepts it, but a node reports a release without it"
+		const change = "the leader accepts the feature, but a node reports a release that does not support it"
 		return u.holdBack(ctx, f, v, i, v.OutdatedObstacle(change))
 	}
 	return u.send(ctx, f, v)
@@ -101,7 +102,7 @@ func (c *Cluster) storeMinISR(ctx context.Context, value int, validateOnly bool)
 		return err
 	})
 	if err != nil && mayHaveArrived && !validateOnly {
-		err = maybeDone(err, "that keeps each broker's value, so repeat the upgrade")
+		err = maybeDone(err, "each broker has the same min.insync.replicas either way, so repeat the upgrade")
 	}
 	return found, err
 }
