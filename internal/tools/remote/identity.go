@@ -25,7 +25,7 @@ type Connection struct {
 
 var (
 	errReconnected = &Failure{Cause: Disconnected, Reason: reasonClosed, Unsent: true, Err: wire.ErrDisconnected}
-	errOtherNode   = &Failure{Reason: "the node there does not confirm that it has this id", Unsent: true}
+	errOtherNode   = &Failure{Reason: "the node at that address does not confirm that it has this node id", Unsent: true}
 	errHidesID     = &Failure{Reason: "it does not show its cluster id, so it may belong to another cluster", Unsent: true}
 )
 
