@@ -104,7 +104,7 @@ func (s *session) cluster(o *cli.ClusterOptions) (*client.Cluster, error) {
 			What: "Command line error: You must specify either --bootstrap-controller or --bootstrap-server.. " +
 				"Type --help for help.",
 			Fix: cmp.Or(s.FixEmptyValue(),
-				"before the command, pass --bootstrap-server localhost:9092, or --config with a node's file"),
+				"before the command, pass --bootstrap-server localhost:9092, or --config with a node's server.properties"),
 		}
 	}
 	return s.Cluster(o, version)

@@ -26,7 +26,8 @@ func (s *session) fixUpgradeWithoutID(present, wanted features.MetadataVersion) 
 	case present.DropsClusterID(wanted):
 		return fmt.Sprintf("the cluster is at %v, which is above %v; %s", present, wanted, s.howKafkaCanJoin(present))
 	case present.SupportsClusterID() && withID != wanted && withID > present:
-		return fmt.Sprintf("the cluster has its id in the metadata, so pass --release-version %v", withID)
+		return fmt.Sprintf("the cluster id is committed to the metadata log; to keep it there, pass --release-version %v",
+			withID)
 	}
 	return ""
 }

@@ -66,8 +66,9 @@ func (s *session) describe(ctx context.Context, o *describeOptions) error {
 	}
 	s.WarnAll(health.NewerWarnings(d.Levels))
 	if client.ExcludesKafka(d.Levels) {
-		s.Hint(fmt.Sprintf("%v is in effect, and the cluster id is committed: nodes announce this level by "+
-			"kstorage.cluster.id, which always stays at 0, and not by their SupportedMaxVersion.", health.VersionIn(d.Levels)))
+		s.Hint(fmt.Sprintf("%v is in effect, and the cluster id is committed. SupportedMaxVersion does not show this "+
+			"level. Nodes announce that they support it by listing the feature kstorage.cluster.id, which always stays at 0.",
+			health.VersionIn(d.Levels)))
 	}
 	return err
 }

@@ -93,7 +93,8 @@ func (s *session) hintChanges(o *changeOptions, u levelUpdate) {
 	decided := slices.DeleteFunc(slices.Clone(u.wanted), func(l features.Level) bool { return u.isUndecided(l, nil) })
 	s.Hint(changesText(u.before, decided, o.dryRun.On))
 	if client.DropsClusterID(u.before, u.wanted) && !o.wait.On && !o.dryRun.On {
-		s.Hint("Nodes that are down are not converted for Kafka yet. To wait for all nodes, repeat this with --wait.")
+		s.Hint("Nodes that are down have not rewritten their files for Kafka yet. " +
+			"To wait for all nodes, repeat this with --wait.")
 	}
 }
 

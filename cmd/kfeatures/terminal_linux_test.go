@@ -42,7 +42,8 @@ func TestUpdateNamesItsChangesOnATerminal(t *testing.T) {
 		up          = "upgrade --feature metadata.version=1262 --feature group.version=1"
 		down        = "downgrade --release-version 4.4"
 		lowered     = "Changed: metadata.version from 4.4-KIP1262 to 4.4-IV2. Unchanged: 1 level.\n"
-		unconverted = "Nodes that are down are not converted for Kafka yet. To wait for all nodes, repeat this with --wait.\n"
+		unconverted = "Nodes that are down have not rewritten their files for Kafka yet. " +
+			"To wait for all nodes, repeat this with --wait.\n"
 	)
 	tests := []struct {
 		level         int16
