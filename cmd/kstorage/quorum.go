@@ -97,12 +97,13 @@ func (s *session) addAction(o *quorumOptions, dryRun urfave.Flag) *urfave.Comman
 					"is formatted."}),
 			dryRun,
 		},
-		Description: `--config is the file of the new controller. Run the command on that controller's machine,
-because it reads the metadata directory.
+		Description: `--config is the server.properties of the new controller. Run the command on that controller's
+machine, because it reads the metadata directory.
 
-If addresses are given, the file only describes the new controller, and the settings for TLS and SASL come from
---command-config alone. As in Kafka's tool, --config then defaults to the file of --command-config. To ignore
-the addresses in a variable, pass --bootstrap-controller ''.
+If you pass --bootstrap-server or --bootstrap-controller, that file only describes the new controller, and the
+settings for TLS and SASL come from --command-config alone. As in Kafka's tool, --config then defaults to the file of
+--command-config. The same applies if an environment variable gives the addresses. To ignore that variable, pass
+--bootstrap-controller ''.
 
 Example:
   kstorage quorum add-controller --config server.properties
@@ -129,8 +130,10 @@ func (s *session) removeAction(o *quorumOptions, dryRun urfave.Flag) *urfave.Com
 					"--controller-directory-id too."}),
 			dryRun,
 		},
-		Description: `Stop the controller first, or it may join again. With only two voters, turn its auto-join off,
-and remove it before you stop it.
+		Description: `Stop the controller first, because with auto-join it would make itself a voter again.
+
+If the quorum has only two voters, remove the controller before you stop it, because the removal needs both. If it has
+controller.quorum.auto.join.enable=true, first restart it without that setting.
 
 Example:
   kstorage quorum --bootstrap-controller localhost:9093 remove-controller --controller-id 3`,
