@@ -132,8 +132,8 @@ func (s *session) removeAction(o *quorumOptions, dryRun urfave.Flag) *urfave.Com
 		},
 		Description: `Stop the controller first, because with auto-join it would make itself a voter again.
 
-If the quorum has only two voters, remove the controller before you stop it, because the removal needs both. If it has
-controller.quorum.auto.join.enable=true, first restart it without that setting.
+If the quorum has only two voters, remove the controller before you stop it, because the removal needs both. If that
+controller has controller.quorum.auto.join.enable=true, first restart it without that setting.
 
 Example:
   kstorage quorum --bootstrap-controller localhost:9093 remove-controller --controller-id 3`,
