@@ -57,7 +57,7 @@ func TestCheckAcceptsWhatRestoreAccepts(t *testing.T) {
 		{"Kafka's snapshot", kafkas, ""},
 		{"only a level", with(), ""},
 		{"the most records without transactions", users(9_998), ""},
-		{"one record more", users(9_999), "a cluster begins with at most 10000"},
+		{"one record more", users(9_999), "a new cluster can begin with at most 10000"},
 		{"corrupt", corrupt, "the file is corrupt: byte "},
 		{"truncated", kafkas[:len(kafkas)/2], "is cut off"},
 		{"truncated in the footer", kafkas[:len(kafkas)-1], "is cut off"},

@@ -146,7 +146,8 @@ func fixLogs(logs []foundLog, metadataDir string) string {
 
 // fixEqualLogs is for logs between which only the operator can choose.
 func fixEqualLogs(logs []foundLog) string {
-	const moveOut = "move the other log out of all log directories: under another name, it stops a broker too"
+	const moveOut = "move the other log out of all log directories: do not just rename it, " +
+		"because a broker would then fail to start"
 	var dirs []string
 	for _, l := range logs {
 		if l.err != nil {
@@ -158,10 +159,11 @@ func fixEqualLogs(logs []foundLog) string {
 	if logs[0].content == noRecords {
 		return "no log has records: set metadata.log.dir to the directory that was formatted first, and " + moveOut
 	}
-	return "the logs in " + strings.Join(dirs, " and ") + " have records, and the dates of their files prove nothing\n" +
+	return "the logs in " + strings.Join(dirs, " and ") + " have records, " +
+		"and the dates of their files do not show which is newer\n" +
 		"set metadata.log.dir to the directory with the newer log, and " + moveOut + "\n" +
 		"if the logs have different histories or clusters, keep the one in which dump --state shows your topics\n" +
-		"this command reports that, and lists the newer log first:\n" + shell.Kstorage("check", dirs...).String()
+		"this command shows whether they do, and lists the newer log first:\n" + shell.Kstorage("check", dirs...).String()
 }
 
 // fixMovedVoterLog is for the log in dir, whose voters know the node by the id of the directory home. A log that the

@@ -108,8 +108,8 @@ func ReadBackup(in *Input, progress Progress) (b Backup, err error) {
 		records += b.Counts[m]
 	}
 	if level := b.Image.MetadataVersion(); !level.SupportsMetadataTransactions() && records > maxAtomicRecords {
-		return b, fmt.Errorf("it has %d records, but without transactions, which metadata.version %s does not have, "+
-			"a cluster begins with at most %d", records, level, maxAtomicRecords)
+		return b, fmt.Errorf("it has %d records, but metadata.version %s has no metadata transactions, "+
+			"so a new cluster can begin with at most %d", records, level, maxAtomicRecords)
 	}
 	if _, err := features.Resolve(features.Choice{Features: b.Levels(), Unstable: true}); err != nil {
 		return b, &LevelsError{err}
