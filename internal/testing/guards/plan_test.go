@@ -147,7 +147,7 @@ func (r *planRun) take(step election.Step) {
 		r.elect(step.Command)
 	case begins("Start broker"):
 		r.start(r.brokersIn(step.Text))
-	case begins("If the held brokers wait for each other"):
+	case begins("If format --auto keeps these brokers waiting for each other"):
 		r.copyBetweenHeldBrokers()
 	case begins("Only if all data disks"):
 		r.declareLost(r.brokersIn(step.Text), step.Command)

@@ -33,8 +33,9 @@ func wrongLeaders(plan Plan, now map[Key]Partition) error {
 	return &problem.Problem{
 		What:  fmt.Sprintf("the controller has not elected the best log for %s", wrong.counted()),
 		Where: problem.Abbreviate(findings, 10),
-		Fix: fmt.Sprintf("save the files of %s now: kill each such broker, keep it stopped, and copy its log "+
-			"directories\n%s", problem.Named("broker", wrong.Leaders()), whySave),
+		Fix: fmt.Sprintf("save the files of %s now: kill %s, keep it stopped, and copy its log directories\n%s",
+			problem.Named("broker", wrong.Leaders()),
+			problem.ForCount(wrong.Leaders(), "that broker", "each of these brokers"), whySave),
 	}
 }
 
@@ -66,7 +67,8 @@ func (r *run) checkUntouched(ctx context.Context, plan Plan) error {
 func uncheckedLeaders(plan Plan) error {
 	return &problem.Problem{
 		What: fmt.Sprintf("cannot check which replicas lead %s", plan.counted()),
-		Fix: fmt.Sprintf("the best logs are on %s: if such a broker has stopped, copy its log directories before you "+
-			"start it\n%s", problem.Named("broker", plan.Leaders()), whySave),
+		Fix: fmt.Sprintf("the best logs are on %s: if %s has stopped, copy its log directories before you start it\n%s",
+			problem.Named("broker", plan.Leaders()),
+			problem.ForCount(plan.Leaders(), "that broker", "one of these brokers"), whySave),
 	}
 }

@@ -28,7 +28,7 @@ type advice struct {
 var (
 	printedBrokers = regexp.MustCompile(`brokers? ([\d,]*\d)`)
 	printedCopy    = regexp.MustCompile(`can delete records of (brokers? [\d,]*\d), so first copy \w+ files of [^.]*`)
-	printedVoters  = regexp.MustCompile(`cannot spare nodes? ([\d,]*\d), so stop only the broker role`)
+	printedVoters  = regexp.MustCompile(`its majority without nodes? ([\d,]*\d), so stop only the broker role`)
 	printedNodes   = regexp.MustCompile(`nodes? ([\d,]*\d): do not elect while a broker is starting there\.`)
 	printedLost    = regexp.MustCompile(`--lost-disks (\S+)`)
 	printedCode    = regexp.MustCompile(`--confirm (\S+)`)
@@ -132,7 +132,7 @@ func (e *enumeration) take(a *advice, o outage, step Step) {
 
 func (e *enumeration) elect(a *advice, o outage, step Step) {
 	if unseen := common(e.brokersIn(printedNodes, step.Text), o.states.brokersThat(phase.isStarting)); len(unseen) > 0 {
-		if strings.Contains(step.Text, "Wait until such a broker") {
+		if strings.Contains(step.Text, "If one is starting, wait until") {
 			e.start(a, o)
 			return
 		}

@@ -171,7 +171,7 @@ func TestStartOfLastLeaderPromisesNoComparison(t *testing.T) {
 		warns     bool
 	}{{crashed, true}, {eligible, false}, {alone, false}} {
 		steps := stepsOf(t, []Partition{c.partition}, "")
-		warns := strings.Contains(steps, "Where broker 3 led last, Kafka may elect it at once: no comparison")
+		warns := strings.Contains(steps, "For partitions that broker 3 led last, Kafka may elect it at once, before")
 		if !strings.HasPrefix(steps, "Start broker 3 ") || warns != c.warns {
 			t.Error(steps)
 		}
@@ -198,7 +198,7 @@ func TestCommandWithReadingsIsOneArgument(t *testing.T) {
 			t.Fatalf("%+v: %v", c, err)
 		}
 		omitted := len(partitions) - len(mustParse(t, printed(printedLost, string(words))).readings)
-		admits := strings.Contains(step.Text, fmt.Sprintf("no room for what was read of %d logs", omitted))
+		admits := strings.Contains(step.Text, fmt.Sprintf("no room for the end offsets of %d logs", omitted))
 		if (omitted == 0) != c.fits || admits == c.fits {
 			t.Errorf("%+v: %d readings are missing: %s", c, omitted, step.Text)
 		}

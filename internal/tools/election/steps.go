@@ -11,7 +11,7 @@ import (
 
 // onlyThisOutage is for a step whose command has --lost-disks. The list does not name its outage, so elect cannot
 // notice that the replicas have been in service since.
-const onlyThisOutage = " This command holds only for this outage: in a later one, it can give up the best log."
+const onlyThisOutage = " Use this command only for this outage: in a later one, it can give up the best log."
 
 // Step is something that the operator does.
 type Step struct {
@@ -91,8 +91,9 @@ func (p Plan) readSteps() []Step {
 		return nil
 	}
 	text := fmt.Sprintf("Do not elect a leader for %s yet, because some logs could not be read (%s). "+
-		"Correct that, and run this command again. For another listener, on which each broker has its own address, "+
-		"pass --bootstrap-server and --command-config.", p.counted(), problem.Abbreviate(reasons, 3))
+		"Correct that, and run this command again. To read the logs through another listener, "+
+		"pass --bootstrap-server and --command-config. Each broker must have its own address on that listener.",
+		p.counted(), problem.Abbreviate(reasons, 3))
 	return []Step{{Text: text}}
 }
 
@@ -119,7 +120,7 @@ func (p Plan) emptySteps(lost Lost) []Step {
 	if !slices.ContainsFunc(p.lostBrokers(), lost.namesPartitionsOf) { // otherwise the old disks have other replicas
 		start += " on new disks"
 	}
-	start += ". If format --auto then holds a broker, accept the loss with the command that it prints."
+	start += ". If format --auto then keeps a broker from starting, accept the loss with the command that it prints."
 	return []Step{{Text: text + "." + p.rebuildAdvice() + start}}
 }
 

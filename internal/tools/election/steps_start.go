@@ -77,12 +77,13 @@ func (p Plan) startSteps(in Invocation, warning string) []Step {
 		start += " Start one broker at a time, and run the command after each start."
 	}
 	if len(unlisted) > 0 {
-		start += " If format --auto holds a broker, add the --lost-disks list that it prints instead."
+		start += " If format --auto keeps a broker from starting, it prints a --lost-disks list. " +
+			"Add that list to this command instead."
 	}
 	steps := []Step{{Text: start + warning, Command: in.command(in.Lost)}}
 	if held := len(down) - len(unlisted); held > 1 {
-		steps = append(steps, Step{Text: "If the held brokers wait for each other, copy the directory of each of these " +
-			"partitions to the broker that has lost it, while both are stopped."})
+		steps = append(steps, Step{Text: "If format --auto keeps these brokers waiting for each other, " +
+			"copy the directory of each of these partitions to the broker that has lost it, while both are stopped."})
 	}
 	return steps
 }

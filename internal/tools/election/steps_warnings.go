@@ -42,7 +42,8 @@ func (l Lost) roomWarning() string {
 	if omitted == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" The command has no room for what was read of %s, which a later run therefore cannot compare.",
+	return fmt.Sprintf(" The command line has no room for the end offsets of %s, "+
+		"so the next run cannot compare them while their brokers are stopped.",
 		problem.Counted(omitted, "log"))
 }
 
@@ -52,7 +53,8 @@ func (p Plan) lastLeaderWarning(started []int32) string {
 	if len(leaders) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" Where %s led last, Kafka may elect %s at once: no comparison of the logs comes first.",
+	return fmt.Sprintf(" For partitions that %s led last, Kafka may elect %s at once, "+
+		"before this command can compare the logs.",
 		problem.Named("broker", leaders), problem.ForCount(leaders, "it", "them"))
 }
 
@@ -63,7 +65,7 @@ func (p Plan) lostWinnerWarning(started []int32) string {
 		return ""
 	}
 	return fmt.Sprintf(" Kafka may then elect a replica in --lost-disks for %s. "+
-		"To prevent that, first replace it with a copy of the best log: see docs/offline-partitions.md.",
+		"To prevent that, first replace that replica with a copy of the best log: see docs/offline-partitions.md.",
 		abbreviate(harmed.keys()))
 }
 
@@ -74,10 +76,10 @@ func (p Plan) controllerWarning() string {
 	if len(nodes) == 0 {
 		return ""
 	}
-	remedy := "Wait until such a broker is in service, and run this command again. If it stays fenced, stop it."
+	remedy := "If one is starting, wait until it is in service, and run this command again. If it stays fenced, stop it."
 	affected := p.where(func(d Decision) bool { return len(common(d.assignment(), nodes)) > 0 })
 	if affected.ifStarting().IsUrgent() {
-		remedy = "Stop such a broker, and check its disks."
+		remedy = "If one is starting, stop it, and check its disks."
 	}
 	return fmt.Sprintf(" A controller runs on %s: do not elect while a broker is starting there. %s",
 		problem.Named("node", nodes), remedy)
@@ -114,6 +116,6 @@ func (o *Outage) quorumWarning(stopped []int32) string {
 	if len(voters) == 0 || len(o.VotersUp)-len(voters) > o.Voters/2 {
 		return ""
 	}
-	return fmt.Sprintf(" The quorum cannot spare %s, so stop only the broker role there: "+
+	return fmt.Sprintf(" The quorum would lose its majority without %s, so stop only the broker role there: "+
 		"see docs/offline-partitions.md.", problem.Named("node", voters))
 }

@@ -65,8 +65,9 @@ func (p Plan) emptyLeaderWarning() string {
 	if len(atStake) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" Only empty logs are left of %s, and %s could not be read (%s). If such a partition is tiered, "+
-		"its new leader deletes all its remote segments. To keep them, first follow %s.",
+	return fmt.Sprintf(" Only empty logs are left of %s, and %s could not be read (%s). "+
+		"If one of these partitions is tiered, its new leader deletes all its remote segments. "+
+		"To keep them, first follow %s.",
 		atStake.tieredNames(), TieredKey, atStake[0].seen.IsTiered.Reason(), rebuildSteps)
 }
 

@@ -12,13 +12,13 @@ const StartWarning = "after a crash, a lost disk or an unclean election, the sta
 func (p Plan) Warnings(o *Outage, lost Lost) (warnings []string) {
 	for _, finding := range o.FailedLeaders {
 		warnings = append(warnings, finding+", so more partitions may go offline: run this command again in a few "+
-			"seconds, and stop that broker if it stays so")
+			"seconds, and stop that broker if this warning remains")
 	}
 	hasOwnSteps := len(p.With(StartEmpty)) < len(p)
 	if len(o.FailedLeaders) > 0 && o.MayNeverFence && !hasOwnSteps {
-		warnings = append(warnings, "Kafka 3.9 may fence no broker while all are stopped. Only if the leader runs that "+
-			"release, and no broker has run for a minute: save the replicas, start only one broker that has its disks, "+
-			"and run this command again")
+		warnings = append(warnings, "while all brokers are stopped, Kafka 3.9 may not fence any of them. Only if the "+
+			"active controller runs that release, and no broker has run for a minute: save the replicas, "+
+			"start only one broker that has its disks, and run this command again")
 	}
 	if o.Unchecked != "" {
 		warnings = append(warnings, "the brokers could not be checked within the timeout, so partitions may still go "+
