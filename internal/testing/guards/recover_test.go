@@ -183,7 +183,7 @@ var (
 	printedStopped = regexp.MustCompile(`--stopped ([\d,]+)`)
 	printedLost    = regexp.MustCompile(`(?:is|are) lost.*: --lost(?:-disks)? ([\d,]+)`)
 	printedSilent  = regexp.MustCompile(`brokers? (\d+(?:, ?\d+)*) (?:may have newer metadata|ha(?:ve|s) not reported)`)
-	printedRunning = regexp.MustCompile(`brokers? (\d+(?:, ?\d+)*) may have newer metadata.*\n.*\n.* may have a leader`)
+	printedRunning = regexp.MustCompile(`brokers? (\d+(?:, ?\d+)*) may have newer metadata.*\n.*\n.* follow a leader`)
 	printedAhead   = regexp.MustCompile(`broker (\d+) (has newer metadata|may have another history)(?s:.*)--from -`)
 )
 

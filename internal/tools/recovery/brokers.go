@@ -151,7 +151,8 @@ func (s *Survey) refusePositions(o Options) *problem.Problem {
 	f := slices.MinFunc(doubtful, func(a, b Fetcher) int {
 		return cmp.Or(compareEnds(b.End, a.End), compareCallers(a.Caller, b.Caller))
 	})
-	what := fmt.Sprintf("broker %d may have another history than the copies here", f.NodeID)
+	what := fmt.Sprintf("broker %d may have another history than the copies here: "+
+		"its metadata log may have diverged from them", f.NodeID)
 	if compareEnds(f.End, endOf(from)) > 0 {
 		what = fmt.Sprintf("broker %d has newer metadata than the copies here", f.NodeID)
 	}
@@ -263,7 +264,8 @@ func (s *Survey) refuseSilent(o Options) (problems []*problem.Problem) {
 func explainRunning(ids []int32, o Options) (where, fix string) {
 	say := func(one, many string) string { return problem.ForCount(ids, one, many) }
 	where = say("it is running, but ", "they are running, but ")
-	fix = say("it may have a leader: see its server log. ", "they may have a leader: see their server logs. ")
+	fix = say("it may still follow a leader of the quorum: see its server log. ",
+		"they may still follow a leader of the quorum: see their server logs. ")
 	if o.Heard.Err != nil {
 		where += "this command cannot receive " + say("its", "their") + " Fetch requests: " + problem.Line(o.Heard.Err)
 		fix += say("If it has none, ", "If they have none, ") + fixCopy(ids)
@@ -275,7 +277,8 @@ func explainRunning(ids []int32, o Options) (where, fix string) {
 			"if they cannot reach this address, or do not have it in their configuration, repair that\n") +
 		"if this node has a new IP address, " + say("the broker", "they") +
 		" may still use the old one: run this command again\n" +
-		"if the machines of other controllers are silent, the requests are rare: pass a longer --timeout\n" +
+		"if the machines of other controllers do not respond, Fetch requests can be a minute apart: " +
+		"pass a longer --timeout\n" +
 		say("if the broker has", "if they have") + " no leader, you can also " + fixCopy(ids)
 	return where, fix
 }
@@ -286,8 +289,9 @@ func (s *Survey) fixSilent(ids []int32, o Options) string {
 	start := say("if it can run, start it", "if they can run, start them") +
 		" or repair the network, and run this command again\n"
 	if s.mayHaveSecondReplica(o) {
-		start = say("if it has crashed or lost power, do not start it", "if they have crashed or lost power, start none") +
-			" yet: the order of the starts decides which records survive\notherwise, " + start
+		start = say("if it has crashed or lost power, do not start it",
+			"if they have crashed or lost power, do not start them") +
+			" yet: the order in which brokers start decides which records survive\notherwise, " + start
 	}
 	return start +
 		say("if its disks can be read, ", "if their disks can be read, ") + fixCopy(ids) + "\n" +

@@ -350,7 +350,7 @@ func TestFixHoldsCrashedBrokersAlsoIfTheCopyHasNoTopic(t *testing.T) {
 	d := crashdisk.New()
 	h := bootstrapped(t).records(&record.RemoveTopic{TopicID: topicID(7)})
 	_, err := plan(t, d, optionsOf(1), h.store(d, 1))
-	if fix := printed(err); !strings.Contains(fix, "start none") {
+	if fix := printed(err); !strings.Contains(fix, "do not start them") {
 		t.Errorf("got %s", fix)
 	}
 }

@@ -160,8 +160,8 @@ func (c *Command) requireNotWaiting(ctx context.Context, o Options) error {
 	if !known || waiting.NodeID != o.self() {
 		return nil
 	}
-	return newProblem(fmt.Sprintf("node %d is still running: it waits under --auto", o.self()), o.address(),
-		"stop the node's service, and run the command again")
+	return newProblem(fmt.Sprintf("node %d is still running: --auto is waiting there with an empty disk", o.self()),
+		o.address(), "stop the node's service, and run the command again")
 }
 
 // run recovers a node from the copies at paths.
@@ -271,7 +271,8 @@ func warnings(p *Plan, o Options) (texts []string) {
 	}
 	if ids := o.noLongerLost(); len(ids) > 0 {
 		texts = append(texts, "the recovery has counted "+problem.Named("broker", ids)+" as lost, but these steps do not. "+
-			"Repeat --lost or --lost-disks for a broker that is still lost. Restart one that runs before you start this node")
+			"If a broker is still lost, run this command again with it in --lost or --lost-disks. "+
+			"If it is running, restart it before you start this node")
 	}
 	return texts
 }

@@ -98,7 +98,7 @@ func testEmptyVoters(t *testing.T, disks []diskState, isDynamic bool) {
 		s := Compare(copies, c.describe)
 		v := s.Judge(d)
 		warnings := strings.Join(v.Warnings, "\n")
-		if strings.Count(warnings, "could undo commits") != len(c.want) {
+		if strings.Count(warnings, "lacks committed records") != len(c.want) {
 			t.Errorf("%s: warnings %q, want one for each of %v", name, warnings, c.want)
 		}
 		for _, id := range c.want {

@@ -132,10 +132,10 @@ func checkListText(nodes string, o Options) string {
 func stopStrandedStep(brokers []int32, o Options) Step {
 	text := checkListText(problem.Named("broker", brokers), o) + " A broker reads that list only at its start. "
 	text += problem.ForCount(brokers,
-		"So stop the broker if it has started with only outdated addresses. ",
-		"So stop all brokers that have started with only outdated addresses. "+
+		"So stop the broker if that list had only outdated addresses when it started. ",
+		"So stop all brokers whose list had only outdated addresses when they started. "+
 			"Stop them together, because restarting one at a time can lose records. ")
-	text += "Wait for the shutdown, which can take five minutes, and start no broker until a later step says so."
+	text += "Wait for the shutdown, which can take five minutes, and do not start any broker until a later step says so."
 	return Step{NodeID: brokers[0], Text: text}
 }
 

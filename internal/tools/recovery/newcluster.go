@@ -99,8 +99,8 @@ func (s *Survey) noMetadata(fixStart string) *problem.Problem {
 	p := newProblem(s.furthest().Path+" has no metadata", "", fixStart)
 	if s.hasNoRecords() && !s.namesVoters() {
 		p.What += " and no initial voters"
-		p.AddFix("without controller.quorum.voters, a new cluster elects no leader if all controllers have " +
-			"--no-initial-controllers\n" +
+		p.AddFix("without controller.quorum.voters, a new cluster cannot elect a leader if all controllers were " +
+			"formatted with --no-initial-controllers\n" +
 			"in that case, and only if no node has a record, " + moveAside + ", and format all with the same " +
 			"--initial-controllers")
 	}

@@ -153,11 +153,11 @@ func (r roster) awaitRunningStep(o Options, lacksVoters bool) Step {
 
 // firstBrokerStep starts the broker that the later commands ask. Its wait also shows that the recovered node leads.
 func (s *Survey) firstBrokerStep(o Options, image *metadata.Image, r roster) Step {
-	text := "Unless a broker runs, start only one broker that has its disks, at an address in this command. " +
-		"Below metadata.version 3.7-IV0, only brokers serve status and elect."
+	text := "Unless a broker runs, start only one broker that has its disks. Choose one whose address is in this " +
+		"command. Below metadata.version 3.7-IV0, status and elect work only through a broker."
 	if len(r.silent) == 0 && len(r.running) == 0 {
-		text += " If none has its metadata log, choose one that still has its partitions if you can, " +
-			"and first format it: " + s.formatCommand(shell.FileOfAnyNode()) + " (with that broker's file)."
+		text += " If all brokers have lost their metadata logs, choose one that still has its partitions if you can, " +
+			"and first format it: " + s.formatCommand(shell.FileOfAnyNode()) + " (with that broker's server.properties)."
 	}
 	return Step{NodeID: o.self(), Text: text + o.crashWarning(image), Command: waitCommand(r.brokers, "--brokers", "1")}
 }

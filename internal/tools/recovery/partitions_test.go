@@ -36,7 +36,7 @@ func TestLostDisksAreNotPreferred(t *testing.T) {
 	for _, step := range p.Steps {
 		lines = append(lines, step.Text, step.Command)
 	}
-	order := `(?s)^Start node 1.*Run recover on no other controller` +
+	order := `(?s)^Start node 1.*Do not recover another controller` +
 		`.*kstorage status --bootstrap-server .* --brokers 1 --wait` +
 		`.*If it waits for broker 4, .*kstorage elect .* --lost-disks 5\n` +
 		`.*format --auto.*--voters 3 --wait --timeout 5m\n` +

@@ -248,7 +248,8 @@ func (s *Survey) refuseLostRecords(o Options) []*problem.Problem {
 	problems := s.lostRecords()
 	if canUndo {
 		for _, p := range problems {
-			p.Fix = "if you need them, first run each undo command that recover has printed, and then repeat this command"
+			p.Fix = "if you need these records, first run each undo command that recover has printed, " +
+				"and then repeat this command"
 		}
 	}
 	return problems
@@ -320,7 +321,7 @@ func (s *Survey) requireMetadata(o Options) error {
 		return newProblem(p.What, from.Path, p.Fix)
 	}
 	if p, ok := errors.AsType[*problem.Problem](from.Image.CheckVersion()); ok {
-		return newProblem(p.What, from.Path, "keep all copies: kstorage cannot recover a cluster at this level\n"+
+		return newProblem(p.What, from.Path, "keep all copies: kstorage cannot recover a cluster at this metadata.version\n"+
 			"if a majority of the controllers can start, "+metadata.FixOldVersion)
 	}
 	return noMetadataError(o)

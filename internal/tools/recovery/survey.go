@@ -130,8 +130,8 @@ func (s *Survey) otherHistories() (found []*problem.Problem) {
 			found = append(found, newProblem(
 				fmt.Sprintf("the copies have different histories: they diverge at offset %d or before", at),
 				first.Path+", "+c.Path,
-				"find out which history the brokers with your data have, and start no node that has another one\n"+
-					"if a controller has another one, stop it, and move its meta.properties and __cluster_metadata-0 "+
+				"find out which history the brokers with your data have, and do not start a node that has another history\n"+
+					"if a controller has another history, stop it, and move its meta.properties and __cluster_metadata-0 "+
 					"out of its log directories"))
 		}
 	}
@@ -202,7 +202,7 @@ func (s *Survey) lostRecords() (found []*problem.Problem) {
 				fmt.Sprintf("node %d has %d records that are missing from the recovered cluster",
 					c.NodeID, c.EndOffset-end),
 				fmt.Sprintf("%s, from offset %d on", c.Path, end),
-				"if you need them, see \"If a broker stops after the recovery\" in docs/disaster-recovery.md"))
+				"if you need these records, see \"If a broker stops after the recovery\" in docs/disaster-recovery.md"))
 		}
 	}
 	return found

@@ -119,8 +119,8 @@ func TestVerdictOnFiles(t *testing.T) {
 	const (
 		sound, start  = "shows no corruption", "start them\n"
 		noRecords     = "no records after its snapshot"
-		notThis, lost = "but none whose log", "use kstorage recover"
-		onlyIfNew     = "only if it has never had any"
+		notThis, lost = "but do not start one whose log", "use kstorage recover"
+		onlyIfNew     = "only if it has never had records"
 	)
 	for name, test := range map[string]struct {
 		steps   steps
