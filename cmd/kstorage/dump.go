@@ -82,7 +82,7 @@ func (s *session) dump(o *dumpOptions, paths []string) error {
 		return &problem.Problem{
 			What:  fmt.Sprintf("there is no topic %q", o.topic.Value),
 			Where: strings.Join(paths, ", "),
-			Fix: fmt.Sprintf("list the topics with %v; the records of a deleted topic show without --state",
+			Fix: fmt.Sprintf("list the topics with %v; to see the records of a deleted topic, leave out --state",
 				shell.Kstorage("dump", "--state", "DIRECTORY")),
 		}
 	}

@@ -33,7 +33,7 @@ func (s *session) electText(r election.Result, steps []election.Step) string {
 
 // changesText says what a run has done before it ended early.
 func changesText(r election.Result) string {
-	text := "this run has seen no election succeed"
+	text := "this run has not seen any election succeed"
 	if len(r.Elected) > 0 {
 		text = fmt.Sprintf("this run has elected %s for %s",
 			problem.Named("broker", r.Elected.Leaders()), problem.Counted(len(r.Elected), "partition"))

@@ -50,7 +50,8 @@ func planText(r *recovery.Result, self int32) string {
 			"Voter %s was not checked. If it still runs, there will be two clusters.\n",
 			"Voters %s were not checked. If they still run, there will be two clusters.\n"), problem.IDs(r.Unchecked))
 	}
-	b.WriteString("This command cannot see a majority that runs behind a network split. Make sure that there is none.\n")
+	b.WriteString("This command cannot see controllers behind a network split. " +
+		"Make sure that a majority is not running there.\n")
 	if len(r.Lost) > 0 {
 		fmt.Fprintf(&b, "If %s %s is still running, restart it before it reaches this controller. "+
 			"It may have newer metadata,\nand would delete topics that are not in these copies.\n",
