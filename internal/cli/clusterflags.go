@@ -58,10 +58,10 @@ func (s *Session) ClusterFlags(o *ClusterOptions) []urfave.Flag {
 // NodeConfigFlags returns the options that name the cluster by the configuration of a node.
 func (s *Session) NodeConfigFlags(o *ClusterOptions) []urfave.Flag {
 	file := s.Text(&o.ConfigFile, urfave.StringFlag{Name: Config, Aliases: []string{"c"}, Category: Own,
-		Usage: Summary("Connect as the node with this file does.") +
-			"Connect to the controllers as the node with this configuration `FILE` does, with its TLS and SASL " +
-			"settings. --bootstrap-controller overrides the addresses, and --command-config overrides the TLS " +
-			"and SASL settings."})
+		Usage: Summary("Connect with a node's server.properties.") +
+			"Read the addresses of the controllers and the TLS and SASL settings from a node's configuration `FILE`, its " +
+			"server.properties. --bootstrap-controller overrides the addresses, and --command-config overrides the TLS and " +
+			"SASL settings."})
 	return s.withSettingFlags(&o.ConfigOptions, file)
 }
 

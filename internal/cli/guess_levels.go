@@ -27,7 +27,7 @@ func (a *Args) FixLevel(err error, server *features.Release) string {
 }
 
 func fixNewer() string {
-	return fmt.Sprintf("if that is of a Kafka release after %v, upgrade kstorage", features.NewestRelease())
+	return fmt.Sprintf("if that value is from a Kafka release after %v, upgrade kstorage", features.NewestRelease())
 }
 
 // FixFeatureName returns the fix for a misspelt name of a feature, or "".
