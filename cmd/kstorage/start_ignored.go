@@ -24,10 +24,11 @@ func (s *session) ignoredInputs(o *startOptions, conf *config.Config) []string {
 	}
 	const tooLate = "%s has no effect, because the node is already formatted; %s"
 	if formatted && o.releaseVersion.IsSet() {
-		warnings = append(warnings, fmt.Sprintf(tooLate, o.releaseVersion.From, "kfeatures shows and changes the levels"))
+		warnings = append(warnings, fmt.Sprintf(tooLate, o.releaseVersion.From,
+			"use kfeatures to show or change the feature levels"))
 	}
 	if formatted && len(o.scram.Values) > 0 {
-		warnings = append(warnings, fmt.Sprintf(tooLate, o.scram.From, "kafka-configs shows and changes the users"))
+		warnings = append(warnings, fmt.Sprintf(tooLate, o.scram.From, "use kafka-configs to show or change the users"))
 	}
 	for _, reason := range conf.UnknownDefaults() {
 		warnings = append(warnings, reason+", so the setting has no effect; write its value")
