@@ -113,8 +113,8 @@ func (l *loader) checkJoined(p property) {
 	isUsedDir := slices.Contains(dirKeys, p.Key) && (p.Key != "log.dir" || !l.Has("log.dirs"))
 	switch {
 	case namesFormattedDir(p):
-		l.warning(p.Key, p.joinedWhat()+"; the password is now in the name of a formatted directory, so change it; "+
-			"stop the node and rename that directory before you correct the value")
+		l.warning(p.Key, p.joinedWhat()+"; the password is now in the name of a formatted directory, so change the "+
+			"password; stop the node and rename that directory before you correct the value")
 	case isUsedDir && !l.failed[p.Key]:
 		l.fail(p.Key, p.joinedWhat(), p.joinedFix())
 	default:

@@ -25,14 +25,14 @@ func (l *loader) findLostAddresses() {
 				if !l.lacksComma(key, entry) || hasComment(key, entry) { // #HOST#:9093 loses text too
 					fix = cmp.Or(l.fixStray(key), listForms[key])
 				}
-				l.loseAddress(key, fmt.Sprintf("only the last address of %q counts", entry), fix)
+				l.loseAddress(key, fmt.Sprintf("%q has several addresses, and only the last one is used", entry), fix)
 			}
 		}
 	}
 	for _, entry := range l.List(votersKey) {
 		listed, _ := parseVoters([]string{entry})
 		if kept, _ := l.voter(listed[0].NodeID); kept.HostPort() != listed[0].HostPort() {
-			l.loseAddress(votersKey, fmt.Sprintf("%q does not count, because a later entry has its node id", entry),
+			l.loseAddress(votersKey, fmt.Sprintf("%q does not count, because a later entry has the same node id", entry),
 				"give each voter its own node id")
 		}
 	}

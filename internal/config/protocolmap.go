@@ -77,7 +77,7 @@ func (c *Config) fixProtocolMap() string {
 	return problem.Lines(
 		"to use the credentials, "+set+strings.Join(secured, ","),
 		c.fixAuthentication(),
-		"only if any client may change the cluster, "+set+strings.Join(open, ","),
+		"only if you accept that any client may change the cluster, "+set+strings.Join(open, ","),
 		"then run the command again; all nodes need the same protocol for the controllers (docs/security.md)",
 	)
 }
@@ -106,11 +106,11 @@ func (c *Config) fixAuthentication() string {
 		hasOwnJAAS := slices.ContainsFunc(keys, func(key string) bool { return strings.HasSuffix(key, ".sasl.jaas.config") })
 		switch {
 		case protocol == "SSL" && !strings.EqualFold(clientAuth, "required"):
-			lines = append(lines, "so that clients need a certificate, also set "+
+			lines = append(lines, "to require a certificate from each client, also set "+
 				c.spelled(listenerPrefix(name)+"ssl.client.auth")+"=required")
 		case strings.HasPrefix(protocol, "SASL_") && !hasOwnJAAS:
-			lines = append(lines, "also write the JAAS line as "+listenerPrefix(name)+"MECHANISM.sasl.jaas.config, "+
-				"because a listener reads no other")
+			lines = append(lines, "also write the JAAS line as "+listenerPrefix(name)+"MECHANISM.sasl.jaas.config, because "+
+				"a listener ignores a JAAS line without that prefix")
 		}
 	}
 	return problem.Lines(lines...)

@@ -59,8 +59,8 @@ func (l *loader) warnOfMissingHost(key, servers string) {
 	p, _ := l.given(key)
 	for _, entry := range splitList(p.resolved) {
 		if address, ok := parseAddress(entry[strings.Index(entry, "@")+1:]); ok && address.Host == "" {
-			l.warning(key, fmt.Sprintf("%q has no host, so %s can exit; "+
-				"write the host of each controller, or localhost if all nodes reach it there", entry, servers))
+			l.warning(key, fmt.Sprintf("%q has no host, so %s can exit when connecting to it; write the host of each "+
+				"controller, or localhost if all nodes reach it there", entry, servers))
 			return
 		}
 	}
@@ -134,7 +134,8 @@ func (l *loader) warnOfNesting() {
 		return err == nil && rel != "." && filepath.IsLocal(rel)
 	})
 	if i >= 0 {
-		l.warning("metadata.log.dir", fmt.Sprintf("%s is inside the log directory %s: a Kafka broker does not start with it",
+		l.warning("metadata.log.dir", fmt.Sprintf("%s is inside the log directory %s: a Kafka broker refuses to start "+
+			"with that layout",
 			l.MetadataLogDir, l.LogDirs[i]))
 	}
 }

@@ -67,8 +67,9 @@ func (r BrokerRoute) Warnings(voters []int32) (warnings []string) {
 	if len(missing) == 0 || !isListed(r.LeaderID) { // without the leader, the fault has the same fix
 		return warnings
 	}
-	return append(warnings, fmt.Sprintf("the quorum is static, but controller.quorum.voters of this node lacks %s, "+
-		"so a Kafka broker is fenced when such a voter leads; %s", problem.Named("voter", missing), fixCopyEntries))
+	return append(warnings, fmt.Sprintf("the quorum is static, but controller.quorum.voters of this node lacks %s, so "+
+		"a Kafka broker is fenced whenever the leader is missing from that list; %s",
+		problem.Named("voter", missing), fixCopyEntries))
 }
 
 // Fault returns what is wrong with the route for a Kafka broker, or nil.
