@@ -165,7 +165,8 @@ func (l *leader) decideBootstrap(c *Core) {
 			continue
 		case c.cfg.Unformatted && r.directory != notFormatted:
 			veto = true
-			why = append(why, fmt.Sprintf("node %d was formatted and may have the first users, this node was not", id))
+			why = append(why, fmt.Sprintf("this node was not formatted, but node %d was, and its bootstrap metadata may "+
+				"have the first SCRAM users", id))
 		case f.request.acceptsClusterID(c.cfg.ClusterID, r.clusterID):
 			follow++
 			continue

@@ -29,7 +29,8 @@ func (c *Core) hasValidCandidateID(id *string) bool {
 	if c.acceptsClusterID(id) || *id != "" {
 		return c.hasValidClusterID(id)
 	}
-	c.noticeRefusal("refused a vote for a node without a cluster id, which would bootstrap the cluster with another one")
+	c.noticeRefusal("refused to vote for a node without a cluster id: as leader, it would give the cluster another id " +
+		"than this node's")
 	return false
 }
 

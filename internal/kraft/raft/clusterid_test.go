@@ -9,7 +9,8 @@ func TestNoticesOfRefusedClusterIDs(t *testing.T) {
 	const (
 		otherCluster = `refused a request from another cluster, with id "other"`
 		emptyID      = `refused a request from another cluster, with id ""`
-		refusedVote  = "refused a vote for a node without a cluster id, which would bootstrap the cluster with another one"
+		refusedVote  = "refused to vote for a node without a cluster id: as leader, it would give the cluster another id " +
+			"than this node's"
 	)
 	other, empty := new("other"), new("")
 	node := ReplicaKey{NodeID: 2}

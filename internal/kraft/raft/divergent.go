@@ -47,10 +47,9 @@ func (c *Core) warnOfOtherHistory(r *FetchRequest, code Code) {
 		return
 	}
 	c.emitNotice(Notice{fmt.Sprintf(
-		"refusing node %d, whose metadata log has another history: it ends at offset %d in epoch "+
-			"%d, and this leader lacks those records. If the controllers have lost their logs, stop them, and do not "+
-			"restart them: the next leader may make that node truncate its log. "+
-			"Recover from its copy: see docs/disaster-recovery.md",
+		"refusing node %d, whose metadata log has another history: it ends at offset %d in epoch %d, and this leader "+
+			"lacks those records. If the controllers have lost their logs, stop them, and do not restart them: the next "+
+			"leader may make that node truncate its log. Recover from the refused node's copy: see docs/disaster-recovery.md",
 		r.Replica.NodeID, r.FetchOffset, r.LastFetchedEpoch), None, code, NoCause})
 }
 

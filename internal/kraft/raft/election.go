@@ -131,7 +131,8 @@ func (c *Core) handleVoteResponse(o outgoing, r *VoteResponse) {
 		if p, ok := c.role.(*prospective); ok && r.Code == InconsistentClusterID {
 			p.votes.record(o.to, rejected)
 			if c.cfg.ClusterID == "" {
-				text := fmt.Sprintf("node %d has a cluster id, this node has none, and cannot bootstrap the cluster with it", o.to)
+				text := fmt.Sprintf("node %d has a cluster id, but this node has none, so they cannot bootstrap a cluster "+
+					"together", o.to)
 				c.emitNotice(Notice{Text: text, From: None, Cause: LacksClusterID})
 			}
 		}

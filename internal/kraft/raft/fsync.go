@@ -38,7 +38,8 @@ func (l *leader) checkFsync(c *Core) {
 	slices.Sort(ahead)
 	election := electionFsyncs * ahead[needed-1]
 	if c.now-w.behindSince >= max(c.checkQuorumMillis(), election) {
-		c.notice("resigning as leader of epoch %d: its fsync hangs, and the other voters are a majority", c.state.epoch)
+		c.notice("resigning as leader of epoch %d: its fsync hangs, and the other voters can form a majority without it",
+			c.state.epoch)
 		c.toResigned(l)
 	}
 }

@@ -50,8 +50,8 @@ func (f *follower) warnOfOldEntry(c *Core, old ReplicaKey) {
 		return
 	}
 	f.warned = true
-	text := fmt.Sprintf("this controller has no vote, and the quorum tolerates one failure less: "+
-		"the voter set has its old disk, %v", old)
+	text := fmt.Sprintf("this controller cannot vote, because the voter set still has the directory id of its old "+
+		"disk, %v. The quorum therefore tolerates one failure less", old)
 	c.emitNotice(Notice{Text: text, From: None, Code: InvalidVoterKey, Cause: OldDiskVotes})
 }
 

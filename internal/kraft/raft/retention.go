@@ -44,7 +44,8 @@ func (c *Core) handleClean(in Clean) {
 		c.startLogAt(1)
 	case len(snapshots) > maxRetainedSnapshots && c.exceedsRetention(in, snapshots[2]):
 		// The oldest snapshot has to stay for now. That is no reason to delete one that Kafka would keep.
-		text := fmt.Sprintf("deleting the snapshot at offset %d for retention; an older one stays with the recent log",
+		text := fmt.Sprintf("deleting the snapshot at offset %d for retention; the oldest snapshot is kept for now, "+
+			"together with the log after it",
 			snapshots[2].ID.EndOffset)
 		c.emit(Notice{text, None, NoError, NoCause}) // emitNotice would drop some of many
 		c.emit(DeleteSnapshot{snapshots[2].ID})

@@ -229,9 +229,9 @@ func (s *Server) makeRoom(c *connection) bool {
 			"remote", remote, "max.connections", maxConnections)
 		return false
 	case victim != nil:
-		message := "too many connections: closed one for a new one"
+		message := "too many connections: closed one to make room for a new one"
 		if victim.usage.priority.inHandshake() {
-			message = "too many unauthenticated connections: closed one for a new one"
+			message = "too many unauthenticated connections: closed one to make room for a new one"
 		}
 		s.limitedLog.print(slog.LevelWarn, message,
 			"remote", victim.net.RemoteAddr(), "new", remote, "max.connections", maxConnections)
