@@ -95,7 +95,7 @@ func (r *oauthReader) duration(get Lookup, key string, unset int64, unit time.Du
 	case !ok:
 		n = unset
 	case err != nil || n < 0:
-		r.fail(key+" is not a number from 0 on", where, "")
+		r.fail(key+" must be a number, 0 or more", where, "")
 	}
 	const year = 365 * 24 * time.Hour
 	return time.Duration(min(n, int64(year/unit))) * unit

@@ -29,8 +29,8 @@ func (s *ReloadingStores) Outdated(now time.Time) (outdated []*problem.Problem) 
 			What: fmt.Sprintf("the trusted certificate %s %s, but is still trusted, as in Kafka",
 				certpath.Subject(c), outsideDates(c, now)),
 			Where: current.rootsFrom,
-			Fix: "clients that are not written in Java may refuse it. " +
-				"Add a new one to all trust stores, then replace the key stores that depend on it, and remove it last",
+			Fix: "clients that are not written in Java may refuse it. Add a new certificate to all trust stores, then " +
+				"replace the key stores that depend on the old one, and remove the old one last",
 		}
 		if now.Before(c.NotBefore) {
 			p.Fix = "check the clock of this host"

@@ -64,7 +64,8 @@ func (isPlaceholder IsPlaceholder) refuse(modules []loginModule, where string, g
 	}
 	listener, _, _ := get(ListenerKey)
 	p := &problem.Problem{
-		What: fmt.Sprintf("a reference was not replaced in the %s %s, so listener %s would accept its text",
+		What: fmt.Sprintf("a reference was not replaced in the %s %s, so anyone who guesses the text of the reference "+
+			"could log in on listener %s",
 			problem.ForCount(users, "password of user", "passwords of users"), strings.Join(users, ", "), listener),
 		Where: where,
 		Fix:   "in that file, replace the reference with the password",

@@ -102,7 +102,7 @@ func (s *Server) withoutTrustStore(get Lookup) error {
 	if !isSet(get, ListenerKey) {
 		return &problem.Problem{What: what, Where: where, Fix: fix}
 	}
-	s.warnings.add(what+", so it accepts those of every public CA", where, fix)
+	s.warnings.add(what+", so it accepts client certificates from every public CA", where, fix)
 	return nil
 }
 

@@ -21,6 +21,6 @@ const FixNamelessController = "The controller's principal has an empty name, so 
 const (
 	FixRefusedController = "list the users of all controllers, this one too, in super.users of each controller, " +
 		"and restart the controllers one at a time"
-	ACLForNow = "if a restart would stop the quorum, as while a voter is down, an ACL can postpone it, " +
-		"but voters with only ACLs elect no leader after a full stop"
+	ACLForNow = "if a restart would stop the quorum, for example while a voter is down, an ACL lets you postpone the " +
+		"restarts, but voters that have only ACLs cannot elect a leader after a full stop"
 )

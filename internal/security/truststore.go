@@ -28,8 +28,8 @@ func trustStore(get Lookup, w *warnings) (roots *certpath.Anchors, where string,
 		return nil, "", s.failed(err)
 	}
 	if !slices.ContainsFunc(entries, func(e keystore.Entry) bool { return len(e.Chain) == 1 }) {
-		w.add("the trust store has a CA only in the chain of a key, where it is not trusted, as in Kafka", s.where,
-			"add it with keytool -importcert")
+		w.add("the trust store has a CA only in the chain of a key, and neither Kafka nor kstorage trusts a CA there",
+			s.where, "add the CA as an entry of its own, with keytool -importcert")
 	}
 	roots, err = s.anchors(entries, w)
 	return roots, s.where, err

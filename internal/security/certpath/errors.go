@@ -20,7 +20,8 @@ type Error struct {
 // Error has the prefix of package x509, by which callers know that another attempt would fail too.
 func (e *Error) Error() string { return "x509: " + e.Reason }
 
-const fixChain = "give its owner a key store with only its certificate, followed by each CA that leads to it"
+const fixChain = "give the certificate's owner a key store whose chain has only that certificate, followed by its " +
+	"CAs in order, the issuer first"
 
 // Subject returns the subject of a certificate for a message. A peer chooses it, so it is cut and made printable.
 func Subject(c *x509.Certificate) string {

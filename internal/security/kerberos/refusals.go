@@ -57,7 +57,7 @@ func explainRefusal(refusal kdcError, client, server principal) *issuer.Error {
 		}
 	case errorcode.KDC_ERR_CLIENT_REVOKED, errorcode.KDC_ERR_NAME_EXP, errorcode.KDC_ERR_KEY_EXPIRED:
 		return &issuer.Error{
-			What: fmt.Sprintf("the principal %v is locked or has expired, or its password has", client),
+			What: fmt.Sprintf("the principal %v is locked or has expired, or its password has expired", client),
 			Fix:  "have the administrator of the KDC enable it again",
 		}
 	case errorcode.KDC_ERR_ETYPE_NOSUPP:

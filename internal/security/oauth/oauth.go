@@ -46,7 +46,7 @@ func File(what, path string) Source {
 		token := strings.TrimSpace(string(text))
 		if !IsToken(token) {
 			return "", &issuer.Error{
-				What:      fmt.Sprintf("the file %s has no %s, or more than that", path, what),
+				What:      fmt.Sprintf("the file %s has no %s, or has other text too", path, what),
 				Fix:       "write only the " + what + " into it, without JSON or quotes",
 				Temporary: token == "", // another program may be replacing it
 			}

@@ -14,7 +14,7 @@ func TestFileIsReadForEachConnection(t *testing.T) {
 	for text, want := range map[string]string{
 		"first\r\n":           "n,,\x01auth=Bearer first\x01cluster=a\x01\x01",
 		"second==":            "n,,\x01auth=Bearer second==\x01cluster=a\x01\x01",
-		`{"token": "s3cr3t"}`: "the file " + path + " has no token, or more than that",
+		`{"token": "s3cr3t"}`: "the file " + path + " has no token, or has other text too",
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

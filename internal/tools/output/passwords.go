@@ -3,6 +3,7 @@ package output
 import (
 	"errors"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/security"
 )
@@ -15,23 +16,18 @@ import (
 //   - Kafka's container runs --auto on the written file. It has the server's variables and files, so it refuses each
 //     reference that is left.
 
-const seeReferences = `see "If a reference is not replaced" in docs/configuration.md`
-
 // CheckPasswordsToWrite is the check of the first container.
 func CheckPasswordsToWrite(c *config.Config) error {
 	return checkPasswords(c, c.IsNeverReplaced,
 		"if the password is $(NAME) in a pod, give that variable to the container that runs this command, and list it "+
 			"above the setting\n"+
 			"if the password is ${env:NAME}, declare the config provider env, and give the variable to Kafka's container\n"+
-			"neither Kubernetes nor Kafka replaces ${NAME}: "+seeReferences)
+			`neither Kubernetes nor Kafka replaces ${NAME}: see "If a reference is not replaced" in docs/configuration.md`)
 }
 
 // CheckWrittenPasswords is the check of Kafka's container.
 func CheckWrittenPasswords(c *config.Config) error {
-	return checkPasswords(c, c.IsPlaceholderForKafka,
-		"give Kafka's container the variable or the file that the reference names, even if the container that runs "+
-			"--write-config has it\n"+
-			"if Kafka's container has it already, "+seeReferences)
+	return checkPasswords(c, c.IsPlaceholderForKafka, problem.FixUnreplaced("Kafka's container"))
 }
 
 func checkPasswords(c *config.Config, isPlaceholder security.IsPlaceholder, fix string) error {
