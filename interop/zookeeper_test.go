@@ -316,7 +316,7 @@ func (c *zooKeeperCluster) finishMigration(t *testing.T) {
 		expectQuiet(t, onNode(t, b, c.formatAgain()))
 		expectQuiet(t, onLog(t, b, "check"))
 		expectResult(t, onNode(t, b, "info"), 1, "formatted for legacy mode") // as Kafka's tool
-		expectResult(t, onNode(t, b, "start --dry-run"), 1, "keep Kafka")
+		expectResult(t, onNode(t, b, "start --dry-run"), 1, "keep running Kafka")
 	}
 }
 

@@ -155,7 +155,8 @@ func (a *Access) readCredentials(get security.Lookup, isPlaceholder security.IsP
 	case isPlaceholder(password):
 		return &problem.Problem{
 			What: fmt.Sprintf(
-				"a reference was not replaced in the password of user %q, so the metrics port would accept its text", name),
+				"a reference was not replaced in the password of user %q, so anyone who guesses the text of the reference "+
+					"could log in to the metrics port", name),
 			Where: "password (" + passwordAt + ")",
 			Fix: "write the password itself, because config providers do not apply to this file\n" +
 				"if that text is meant as the password, choose another password",

@@ -66,7 +66,8 @@ func checkDynamicTrust(file *config.Config, dynamic map[string]string) error {
 	var errs []error
 	for listener, key := range file.DynamicTrustStores(dynamic) {
 		if p, ok := errors.AsType[*problem.Problem](security.CheckTrustFile(c.Security(listener))); ok {
-			const fix = "put the trust store at that path, or delete %s of node %d through the other nodes, and start again"
+			const fix = "put the trust store at that path, or delete the dynamic setting %s of node %d through the other " +
+				"nodes; then start this node again"
 			p.AddFix(fmt.Sprintf(fix, key, c.NodeID))
 			errs = append(errs, p)
 		}

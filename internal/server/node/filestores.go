@@ -59,15 +59,16 @@ func (f *fileStores) update(before, after map[string]string) {
 			err = f.take(store, inFile[store])
 		}
 		if err != nil && store.LosesSetting(before, after) {
-			f.log.Warn("A dynamic setting of a store was deleted, but the node cannot take that store from its "+
-				"configuration file. It falls back to the settings that it has read before. "+
-				"If these are outdated, set the store dynamically again",
+			f.log.Warn("A dynamic setting of a store was deleted, but the node cannot use the settings that its "+
+				"configuration file now has for that key store or trust store. It falls back to those that it read from the "+
+				"file earlier. If they are outdated, set the store dynamically again",
 				"store", store.String(), "reason", problem.All(err)[0].Error())
 		}
 	}
 }
 
-var errNewSettings = errors.New("the file has settings that this store has not had since the start of the node")
+var errNewSettings = errors.New(
+	"the settings in the file differ from all that this store has had since the node started")
 
 // take gives a store the settings of the file, or returns why it keeps its present ones.
 func (f *fileStores) take(store config.Store, inFile config.StoreSettings) error {

@@ -138,8 +138,8 @@ func (h *quorumHandler) warnOfSnapshot(v *replica.View, request raft.Request, re
 		return
 	}
 	if last, _ := h.warnedSnapshot.Swap(b.ID, q.FetchOffset); last != q.FetchOffset {
-		h.log.Warn("A broker is behind the log start and is sent a snapshot. Unless it has just started, restart it: "+
-			"it may keep leading partitions that have moved away",
+		h.log.Warn("A broker is behind the log start offset of the metadata log, so it gets a snapshot. Unless the "+
+			"broker has just started, restart it: otherwise it may keep leading partitions that have moved away",
 			"broker", b.ID, "fetchOffset", q.FetchOffset, "logStartOffset", r.LogStart)
 	}
 }

@@ -17,8 +17,9 @@ func withAdvice(n raft.Notice, own shell.Target) string {
 		return fmt.Sprintf("%s: stop this node, and give it the id with %v", n.Text,
 			own.Kstorage("format", "--cluster-id", "ID"))
 	case raft.FormattedUnalike:
-		return n.Text + ". Format the first controllers alike: --cluster-id gives one without a cluster id " +
-			"the missing one, and --release-version sets a level that all know"
+		return n.Text + ". Format all first controllers with the same options. If one lacks the cluster id, format it " +
+			"with --cluster-id. If one does not know the metadata.version, use --release-version to choose a release that " +
+			"all of them support"
 	}
 	return n.Text
 }

@@ -71,7 +71,8 @@ func (n *node) logReloads() <-chan struct{} {
 		report := func(err error) {
 			switch {
 			case errors.Is(err, security.ErrTrustWaits):
-				warn("A trust store waits, so that this node keeps its quorum. The previous one stays in use", err)
+				warn("A trust store waits to be applied, because it would refuse this node's own certificate, and the quorum "+
+					"could lose its leader. The previous trust store stays in use", err)
 			case err != nil:
 				warn("The certificates have changed, but cannot be used. The previous ones stay in use, "+
 					"but a restart may load the refused file", err)

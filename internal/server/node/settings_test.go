@@ -71,7 +71,7 @@ func TestSettingsAreRefused(t *testing.T) {
 			"CONTROLLER:SASL_PLAINTEXT\n", []string{"sasl.mechanism.controller.protocol GSSAPI"}},
 		{"a broker whose controllers have none", broker, nil},
 		{"an authorizer of another make", combined + "authorizer.class.name=a.B\n",
-			[]string{"authorizer.class.name: there is no authorizer a.B here"}},
+			[]string{"authorizer.class.name: kstorage does not support the authorizer a.B"}},
 		{"its users alone protect nothing", combined + "super.users=User:admin\n", nil},
 		{"policies", combined + "alter.config.policy.class.name=a.C\ncreate.topic.policy.class.name=a.B\n",
 			[]string{"alter.config.policy.class.name" + refused, "create.topic.policy.class.name" + refused}},

@@ -201,6 +201,7 @@ func (n *node) cannotLearnID(version features.MetadataVersion) string {
 	if withID == 0 { // no upgrade leads there from an unstable level
 		return why
 	}
-	return fmt.Sprintf("%s. Or, if no node runs Apache Kafka, which cannot join at the new level, run: %v", why,
+	return fmt.Sprintf("%s. Or raise metadata.version, but only if no node runs Apache Kafka, which cannot join at "+
+		"the new level. To raise it, run: %v", why,
 		n.settings.Arguments.Kfeatures("upgrade", "--feature", fmt.Sprintf("metadata.version=%d", withID)))
 }

@@ -24,8 +24,8 @@ const withholdDelay = 500 * time.Millisecond
 // withhold refuses a Fetch or FetchSnapshot, and logs the reason once for each node.
 func (h *quorumHandler) withhold(ctx context.Context, r *wire.Request, id raft.NodeID) kmsg.Response {
 	if h.warnedWithheld.add(id) {
-		h.log.Warn("Withholding metadata from a node that does not support the cluster's metadata.version: "+
-			"it could never start again",
+		h.log.Warn("Withholding metadata from a node that does not support the cluster's metadata.version: if that node "+
+			"stored the metadata, it could never start again",
 			"node", id, "software", r.Software, "remote", r.Remote)
 	}
 	if !wire.Sleep(ctx, withholdDelay) {

@@ -149,8 +149,9 @@ func (b *Broker) Run(ctx, work context.Context) error {
 			b.enter(brokerRunning)
 			close(b.running)
 			if version := image.MetadataVersion(); !version.SupportsCordonedDirectories() {
-				b.log.Warn("An active controller of Apache Kafka may assign partitions to this broker, which cannot store them: "+
-					"it can refuse them only from metadata.version 4.3-IV0 on", "metadata.version", version)
+				b.log.Warn("An active controller of Apache Kafka may assign partitions to this broker, which cannot store "+
+					"them. This broker can prevent that only if metadata.version is 4.3-IV0 or higher",
+					"metadata.version", version)
 			}
 			fenced = stayFenced
 			continue // reports the cordoned directories at once

@@ -29,7 +29,8 @@ func (st *Storage) ReadBootstrap() (zero, old []record.Record, err error) {
 		return nil, nil, err
 	}
 	if len(zero) > 0 && len(old) > 0 && !reflect.DeepEqual(zero, old) {
-		st.log.Warn("Two files have bootstrap metadata; using the zero checkpoint",
+		st.log.Warn("Two files have different bootstrap metadata. The node uses the zero checkpoint, and ignores the "+
+			"other file",
 			"zero checkpoint", zeroName, "ignored", oldName)
 	}
 	return zero, old, nil

@@ -25,7 +25,8 @@ func (st *Storage) MarkLog() {
 	}
 	for _, d := range st.formatted().Dirs {
 		if err := logdir.WriteMarker(st.fs, d, st.now()); err != nil {
-			st.log.Warn("Cannot write the marker by which a start detects a lost metadata log", "dir", d.Path, "error", err)
+			st.log.Warn("Cannot write the marker file that lets a later start notice if the metadata log is lost",
+				"dir", d.Path, "error", err)
 		}
 	}
 }
@@ -47,11 +48,12 @@ func (st *Storage) checkLostLog(r raft.Recovered) error {
 	}
 	sets := st.config.voterSets(r)
 	voters := sets[len(sets)-1]
-	what := "this voter has lost its log, and its vote could undo commits"
+	what := "this voter has lost its log, and its vote could make the quorum lose committed metadata"
 	fix := logdir.FixLostVoterLog(st.config.MetadataDir)
 	switch {
 	case len(voters) == 0: // a dynamic quorum has its voters in the log, and would know this one by its directory id
-		what = "this controller has lost its log. If it is a voter, its vote could undo commits"
+		what = "this controller has lost its log. If it is a voter, " +
+			"its vote could make the quorum lose committed metadata"
 	case !st.config.isVoter(voters, st.DirectoryID()):
 		return nil
 	case len(voters) == 1:
@@ -63,7 +65,7 @@ func (st *Storage) checkLostLog(r raft.Recovered) error {
 	switch neverStarted := len(r.Snapshots) > 0 && isBlank(r); {
 	case evidence != "":
 	case len(voters) == 1 && st.LearnedID() && !neverStarted: // format can add the id before the first start
-		evidence = "the node has learned its cluster id from it"
+		evidence = "the node once learned its cluster id from records there"
 	case len(voters) > 0 && len(r.Snapshots) == 0 && st.lacksBootstrapFile():
 		evidence = "a formatted controller has a zero checkpoint there, or " + checkpoint.BootstrapName +
 			" of Kafka before 4.4 beside it"

@@ -263,7 +263,7 @@ func (st *Storage) verify() error {
 			errs = append(errs, &problem.Problem{
 				What: d.File() + " has version 0, which is older than KRaft",
 				Fix: "if the cluster still uses ZooKeeper, migrate it with Kafka 3.9: see docs/migration.md\n" +
-					"keep Kafka on these directories of a broker, and give kstorage other ones",
+					"these directories are a broker's: keep running Kafka on them, and give kstorage other directories",
 			})
 		case p.Version == metaprops.V1 && p.ClusterID == "":
 			errs = append(errs, &problem.Problem{

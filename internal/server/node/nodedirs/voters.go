@@ -26,7 +26,8 @@ func CheckVoters(s *Config, r raft.Recovered) error {
 		What: fmt.Sprintf("kraft.version is 0 and no voters are configured, "+
 			"but node %d, which is this one, was in the voter set %s of %s", s.NodeID, problem.IDs(voters), source),
 		Where: s.File + ": controller.quorum.voters is missing",
-		Fix: "restore controller.quorum.voters on all controllers. To remove it, first upgrade the running cluster:\n" +
+		Fix: "restore controller.quorum.voters on all controllers. " +
+			"Before you remove that setting, upgrade the running cluster:\n" +
 			s.Arguments.Kfeatures("upgrade", "--feature", "kraft.version=1").String(),
 	}
 }
