@@ -37,7 +37,9 @@ func (c *Config) Security(listener string) func(key string) (value, where string
 func (c *Config) securityKey(listener, key string) string {
 	prefixed := listenerPrefix(listener) + key
 	saslClientAuth := key == "ssl.client.auth" && strings.HasPrefix(c.Protocols[listener], "SASL_")
-	needsPrefix := saslClientAuth || strings.HasSuffix(key, ".sasl.jaas.config")
+	ofMechanism := strings.HasSuffix(key, ".sasl.jaas.config") ||
+		strings.HasSuffix(key, ".sasl.server.callback.handler.class")
+	needsPrefix := saslClientAuth || ofMechanism
 	switch {
 	case needsPrefix, !c.Has(key):
 		return prefixed

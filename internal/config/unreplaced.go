@@ -3,6 +3,7 @@ package config
 import (
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // As in Kafka, a reference stays in its value if no provider has a value for it. This file recognizes such a text where
@@ -44,20 +45,47 @@ func (c *Config) IsPlaceholderArgument(password string) bool {
 	return c.IsPlaceholder(password) || shellVariable.MatchString(password)
 }
 
-// IsPlaceholderForKafka is IsPlaceholder for a password that Kafka will read. Kafka can also run the config providers
-// that only Java has, so a reference to one of them is accepted.
-func (c *Config) IsPlaceholderForKafka(password string) bool {
-	return c.IsPlaceholder(password) && !callsProvider(password, c.javaOnlyProviders)
-}
-
 // IsNeverReplaced reports whether a password consists only of references that none of the file's config providers can
 // replace, such as $(PW). Kafka then uses that text as the password, whatever variables and files it has.
 func (c *Config) IsNeverReplaced(password string) bool {
-	return onlyReferences.MatchString(password) && !callsProvider(password, c.providers)
+	references := reference.FindAllString(password, -1)
+	return onlyReferences.MatchString(password) && !slices.ContainsFunc(references, c.isReplaceable)
 }
 
-// callsProvider reports whether Kafka passes a reference in a text to one of these providers.
-func callsProvider(text string, providers []string) bool {
-	calls := func(parts []string) bool { return slices.Contains(providers, parts[1]) && parts[2] != "" }
-	return slices.ContainsFunc(reference.FindAllStringSubmatch(text, -1), calls)
+// isReplaceable reports whether a provider could replace a reference on some machine.
+func (c *Config) isReplaceable(text string) bool {
+	name, key := splitReference(text)
+	class, isLoaded := c.providerClasses[name]
+	isVariableWithPath := class == envProviderClass && strings.Contains(key, ":") // as in ${env:PW:-default}
+	return isLoaded && key != "" && !isVariableWithPath
+}
+
+// IsPlaceholderForKafka is IsPlaceholder for a password that Kafka will read on this machine. Kafka can also run the
+// config providers that kstorage cannot, so it may still replace a reference to one of them.
+func (c *Config) IsPlaceholderForKafka(password string) bool {
+	asKafkaMayRead := reference.ReplaceAllStringFunc(password, func(text string) string {
+		if c.onlyJavaMayReplace(text) {
+			return "unknown value"
+		}
+		return text
+	})
+	return c.IsPlaceholder(asKafkaMayRead)
+}
+
+func (c *Config) onlyJavaMayReplace(text string) bool {
+	name, key := splitReference(text)
+	if !slices.Contains(c.javaOnlyProviders, name) {
+		return false
+	}
+	if c.providerClasses[name] == envProviderClass { // only its allow list needs Java
+		_, isSet := c.variable(key)
+		return isSet
+	}
+	return c.isReplaceable(text)
+}
+
+// splitReference returns the provider's name in a match of the pattern reference, and all that follows it.
+func splitReference(text string) (name, key string) {
+	parts := reference.FindStringSubmatch(text)
+	return parts[1], parts[2]
 }
