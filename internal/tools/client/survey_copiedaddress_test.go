@@ -216,6 +216,10 @@ func TestSharedAddressThatCannotBeChecked(t *testing.T) {
 			v, _ := StopQuestion{NodeID: id, MinISR: 2}.Ask(t.Context(), client())
 			checkVerdict(t, fmt.Sprint("broker ", id), v, atMostOne)
 			checkVerdict(t, fmt.Sprint("the way out for broker ", id), v, "restart that broker although this check refuses")
+			throughBroker := strings.HasSuffix(t.Name(), "broker")
+			if strings.Contains(reasonOf(v), "first run this check with --bootstrap-controller") != throughBroker {
+				t.Errorf("broker %d: only a client of a broker must be sent to the controllers: %s", id, reasonOf(v))
+			}
 		}
 		v, _ := StopQuestion{NodeID: 2}.Ask(t.Context(), client())
 		checkVerdict(t, "a controller", v, "")

@@ -63,14 +63,20 @@ func (a *SharedAddress) fix() string {
 // fault is the sentence for a verdict on the health.
 func (a *SharedAddress) fault() string { return fmt.Sprintf("%s (%s)", a.describe(), a.fix()) }
 
-// obstacle is the sentence for a verdict on a stop.
-func (a *SharedAddress) obstacle() string {
-	if a.isUnchecked() {
-		return fmt.Sprintf("%s: %s although this check refuses, because that is the repair "+
-			"(one broker at a time, while all other nodes are up)", a.describe(), a.fix())
+// addressObstacle is the sentence for a verdict on a stop.
+func (v *View) addressObstacle(a *SharedAddress) string {
+	if !a.isUnchecked() {
+		return fmt.Sprintf("%s, so %s cannot take over partitions: %s",
+			a.describe(), problem.ForCount(a.Copies, "it", "they"), a.fix())
 	}
-	return fmt.Sprintf("%s, so %s cannot take over partitions: %s",
-		a.describe(), problem.ForCount(a.Copies, "it", "they"), a.fix())
+	tryFirst := ""
+	if !v.ThroughController { // a user of the controllers may have the permission that this one lacks
+		tryFirst = v.IfControllersServe("first run this check with --bootstrap-controller, which may find the copy; " +
+			"if it does not, ")
+	}
+	return fmt.Sprintf("%s: %s%s although this check refuses, because that is the repair (one broker at a time, while "+
+		"all other nodes are up; the partitions that it leads may be offline meanwhile; "+
+		`see "Restart a broker with a copied address" in docs/upgrade.md)`, a.describe(), tryFirst, a.fix())
 }
 
 // addressToBlame returns the shared address of a running broker, or nil. Its sentence replaces the one about that
@@ -101,7 +107,7 @@ func (v *View) uncheckedAddressObstacles(stopping int32) (obstacles []string) {
 	}
 	for _, n := range v.sortedNodes() {
 		if n.Shared.isUnchecked() {
-			obstacles = append(obstacles, n.Shared.obstacle())
+			obstacles = append(obstacles, v.addressObstacle(n.Shared))
 		}
 	}
 	return obstacles

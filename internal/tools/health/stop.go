@@ -253,7 +253,7 @@ func (v *View) checkPartitions(r StopRequest, stale map[int32]*Tally) (obstacles
 	if len(obstacles) > 0 { // the absent brokers are the likely cause
 		for _, n := range absent {
 			if stale[n.ID] == nil { // staleBrokerObstacles describes the others
-				obstacles = append(obstacles, v.absence(n, (*SharedAddress).obstacle))
+				obstacles = append(obstacles, v.absence(n, v.addressObstacle))
 			}
 		}
 		obstacles = append(obstacles, v.ownCopiedAddress(r.NodeID)...)
@@ -287,7 +287,7 @@ func (v *View) staleBrokerObstacles(stopping int32, shared map[int32]*Tally) (ob
 		obstacle := fmt.Sprintf("broker %d %s, but is not fenced and may lead %s: stop or repair that broker",
 			id, v.outOfService(n), shared[id].describe("partition"))
 		if address := v.addressToBlame(n); address != nil {
-			obstacle = address.obstacle()
+			obstacle = v.addressObstacle(address)
 		}
 		obstacles = append(obstacles, obstacle)
 		hasOwnWayOut := v.addressToBlame(n).isUnchecked()
