@@ -154,7 +154,8 @@ func TestReplacedToolsWithAuto(t *testing.T) {
 	volume := d.output("volume", "inspect", "--format", "{{.Mountpoint}}", "setup_broker")
 	d.must(os.Remove(volume + "/orders-0/partition.metadata"))
 	d.sh("docker compose start broker")
-	d.awaitLog("broker", printedRepair.String())
+	repair := regexp.MustCompile(`kafka-storage format --auto .*--write-topic-ids`)
+	d.awaitLog("broker", repair.String())
 
 	// These are the options of each image's script, with the file that the script of the test's image has written.
 	const id, file = "q1Sh-9_ISia_zwGINzRvyQ", "/tmp/image.properties"
@@ -167,7 +168,7 @@ func TestReplacedToolsWithAuto(t *testing.T) {
 	} {
 		// Confluent's script ignores a failure that has the words "already formatted".
 		out, failed := d.try(format + options)
-		if !failed || !printedRepair.MatchString(out) || strings.Contains(out, "already formatted") {
+		if !failed || !repair.MatchString(out) || strings.Contains(out, "already formatted") {
 			t.Errorf("the script of %s would start the broker:\n%s", name, out)
 		}
 	}
@@ -176,7 +177,7 @@ func TestReplacedToolsWithAuto(t *testing.T) {
 		t.Fatal("Kafka has started without the topic id")
 	}
 
-	d.sh("docker compose exec broker " + printedRepair.FindString(d.log("broker")))
+	d.sh("docker compose exec broker " + repair.FindString(d.log("broker")))
 	d.sh("docker compose restart --timeout 1 broker")
 	d.await("the broker starts", func() bool { return strings.Count(d.log("broker"), serverStarted) == 2 })
 	client.check("after a repair")
