@@ -275,6 +275,19 @@ func (k *kubernetes) recoverFirstCluster() {
 	k.sh(withoutLastCommand(page[planBlock]))
 
 	<-wouldExit
-	page[len(page)-1] = steps[1]
+	page[len(page)-1] = k.fromNewestBroker(steps[1])
 	k.recoverFromPipe(page)
+}
+
+// fromNewestBroker changes the pod of a pipe if recover names another broker, as the page says. Brokers that have
+// stopped together may differ in their last records.
+func (k *kubernetes) fromNewestBroker(pipe string) string {
+	k.Helper()
+	out, _ := k.try(pipe)
+	newer := regexp.MustCompile(`broker 10(\d) has newer metadata`).FindStringSubmatch(out)
+	if newer == nil {
+		return pipe
+	}
+	k.Log(out)
+	return strings.Replace(pipe, "broker-0", "broker-"+newer[1], 1)
 }
