@@ -27,7 +27,8 @@ func TestCheckControllerLists(t *testing.T) {
 			t.Errorf("%s: %v", line, err)
 			continue
 		}
-		warns := strings.Contains(strings.Join(conf.Warnings, "\n"), " count")
+		warnings := strings.Join(conf.Warnings, "\n")
+		warns := strings.Contains(warnings, "only the last one is used") || strings.Contains(warnings, "does not count")
 		if err := conf.CheckControllerLists(); loses != (err != nil) || loses != warns {
 			t.Errorf("%s: %v, warnings %q", line, err, conf.Warnings)
 		}
