@@ -21,7 +21,7 @@ func (s *session) downgradeCommand(cluster *cli.ClusterOptions) *urfave.Command 
 		Flags: append(s.levelFlags(o, "lower"), s.unsafeFlag(o), s.waitFlag(o), s.TimeoutFlag(cluster)),
 		Description: `The cluster refuses to lower metadata.version if the format of the metadata differs
 between the two levels. Kafka 3.9 accepts or refuses each feature separately. Newer controllers lower all
-levels or none. The command waits for a voter that has not registered, as upgrade does.
+levels or none. If a voter has just started and has not registered yet, the command first waits for it.
 
 At 4.4-KIP1262, pass --release-version 4.4 to return to a level that Apache Kafka can join. With --wait, the
 command then also waits until every registered node has rewritten its files for Kafka.
