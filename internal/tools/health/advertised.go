@@ -17,7 +17,7 @@ import (
 type Advertised map[int32]string
 
 // newAddressesPage is the way out if the metadata log has addresses at which the voters do not reach each other.
-const newAddressesPage = `"If all controllers have new addresses" in ` + recoveryPage
+const newAddressesPage = `"If all controllers have new addresses" in docs/disaster-recovery.md`
 
 // FixAddressesInLog is a line of the fix for an outage. Only a leader reports the voter set, so a client cannot see
 // whether that is the cause.
