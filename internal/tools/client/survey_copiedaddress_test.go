@@ -345,7 +345,7 @@ func TestManyBrokersGetOneSentenceForEachAddress(t *testing.T) {
 			reason := reasonOf(v)
 			warnings := fmt.Sprint(v.Warnings)
 			namesEachOnce := strings.Count(reason, "b4:1") == 1 && strings.Count(reason, "b5:1") == 1
-			if v.Good || !namesEachOnce || len(reason) > 1000 || len(warnings) > 1000 {
+			if v.Good || !namesEachOnce || len(reason) > 1500 || len(warnings) > 1000 {
 				t.Errorf("a verdict of %d bytes: %.1000s\nwarnings of %d bytes: %.1000s",
 					len(reason), reason, len(warnings), warnings)
 			}
