@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"net"
+	"net/url"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -70,7 +71,13 @@ func (n *saslNode) compare(t *testing.T, tool []string, c clientCase) {
 	theirs := c.runTheirs(t, n.addresses[c.listener], tool)
 	requests := n.tokens.Requests()
 
-	if got, want := requests[start:middle], slices.Compact(requests[middle:]); !slices.Equal(got, want) {
+	got := slices.Clone(requests[start:middle])
+	if c.onlyJavaEncodes {
+		for i := range got {
+			got[i] = strings.Replace(got[i], tokenserver.Secret, url.QueryEscape(tokenserver.Secret), 1)
+		}
+	}
+	if want := slices.Compact(requests[middle:]); !slices.Equal(got, want) {
 		t.Errorf("the token server has got\n%q, and from Kafka\n%q", got, want)
 	}
 	c.check(t, ours, theirs)

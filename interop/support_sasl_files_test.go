@@ -24,6 +24,8 @@ type clientCase struct {
 	lines    []string
 	options  []string // system properties
 	failure  string   // a pattern for the error of kfeatures; "": both tools succeed
+
+	onlyJavaEncodes bool // the Java handler URL-encodes the client secret, and kfeatures does not: see COMPAT.md
 }
 
 func (n *saslNode) kerberosCases(t *testing.T) []clientCase {
@@ -214,7 +216,7 @@ func (n *saslNode) oauthCases(t *testing.T) []clientCase {
 		{name: "unsecured", listener: "UNSECURED", lines: oauthFile(unsecured + `StringClaim_sub=alice ` +
 			unsecured + `ListClaim_scope="|a|b" ` + unsecured + `Extension_traceId=t1`)},
 		{name: "Strimzi's secret", lines: strimzi(strimziSecret(encrypted, tokenserver.Secret) + "oauth." + trust +
-			`oauth.ssl.truststore.password=changeit oauth.scope="a b" oauth.audience=kafka`)},
+			`oauth.ssl.truststore.password=changeit oauth.scope="a b" oauth.audience=kafka`), onlyJavaEncodes: true},
 		{name: "Strimzi's token", lines: strimzi(`oauth.access.token="` + valid + `"`)},
 		{name: "Strimzi's token file", lines: strimzi(`oauth.access.token.location="` + n.path("bare-token") + `"`)},
 

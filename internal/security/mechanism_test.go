@@ -78,7 +78,8 @@ func firstMessage(t *testing.T, lines ...string) string {
 	return string(first)
 }
 
-// The requests are those of Kafka 4.4.0 and Strimzi 0.17.1. The interop tests compare them.
+// The requests are those of Kafka 4.4.0 and Strimzi 0.17.1. The interop tests compare them, with Strimzi 0.18.1, which
+// differs only in that it URL-encodes the client's id and secret.
 func TestRequestsForTokens(t *testing.T) {
 	certificate, err := tls.LoadX509KeyPair("testdata/server.pem", "testdata/server-key.pem")
 	if err != nil {
