@@ -17,7 +17,10 @@ import (
 func TestChangedLayouts(t *testing.T) {
 	t.Parallel()
 	for _, r := range testedReleases(t) {
-		t.Run(r.version+"/broker", func(t *testing.T) { leavePartitionsBehind(t, r) })
+		t.Run(r.version+"/broker", func(t *testing.T) {
+			sweep.Only(t)
+			leavePartitionsBehind(t, r)
+		})
 		t.Run(r.version+"/combined", func(t *testing.T) { moveLogOfVoter(t, r, "broker,controller") })
 		t.Run(r.version+"/future", func(t *testing.T) {
 			sweep.Only(t)

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kstorage/interop/sweep"
 )
 
 // recovered is the epoch above which a cluster has been recovered.
@@ -274,6 +276,7 @@ func TestDisasterRecovery(t *testing.T) {
 // TestMistakenRecovery recovers a controller without the copy of a broker that lives and knows more. The broker stops
 // and keeps its data, and there is a way back. The voters are in the configuration, and two of them are brokers, too.
 func TestMistakenRecovery(t *testing.T) {
+	sweep.Only(t)
 	t.Parallel()
 	dir := t.TempDir()
 	dirs := []string{"d1"}

@@ -15,6 +15,7 @@ import (
 
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/testing/shipped"
+	"kstorage/interop/sweep"
 )
 
 const (
@@ -84,6 +85,7 @@ func TestCopiedBrokerAddress(t *testing.T) {
 
 // Broker 3 is a copy of the broker in compose.yaml, in which only the port on localhost was changed.
 func TestCopiedAddressBesideLoopback(t *testing.T) {
+	sweep.Only(t)
 	c := newTwoBrokers(t)
 	c.set("listeners=PLAINTEXT://:9092,HOST://:9192 "+
 		"listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT", 2, 3)
@@ -105,6 +107,7 @@ func TestCopiedAddressBesideLoopback(t *testing.T) {
 
 // The brokers use SASL, and the controller does not. So its client cannot ask which broker responds.
 func TestCopiedAddressOfSASLBrokers(t *testing.T) {
+	sweep.Only(t)
 	c := newTwoBrokers(t)
 	login := fmt.Sprintf(plainJAAS, "admin")
 	for _, id := range c.brokers() {

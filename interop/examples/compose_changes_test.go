@@ -47,6 +47,7 @@ func lastNumber(text, pattern string) (number int) {
 
 // Each controller gets the address of another one, so the broker reaches a follower under the leader's name.
 func TestComposeSwappedAddresses(t *testing.T) {
+	sweep.Only(t)
 	if ranOnEngine(t) {
 		return
 	}

@@ -35,11 +35,11 @@ func TestConvertedSetUps(t *testing.T) {
 		{name: "apache-one-defaults"},
 		{name: "apache-one-volume", existing: true, mounted: true},
 		{name: "apache-three"},
-		{name: "apache-three-volumes", existing: true, always: true},
+		{name: "apache-three-volumes", existing: true},
 		{name: "apache-separate"},
 		{name: "confluent-one"},
 		{name: "confluent-one-volume", existing: true, always: true},
-		{name: "confluent-three", mounted: true, always: true},
+		{name: "confluent-three", mounted: true},
 		{name: "confluent-three-volumes", existing: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -181,6 +181,7 @@ func testSecondCluster(t *testing.T, accident func(d *docker, replaceControllers
 }
 
 func TestComposeRecoveryWithKafkaControllers(t *testing.T) {
+	sweep.Only(t)
 	if ranOnEngine(t) {
 		return
 	}
