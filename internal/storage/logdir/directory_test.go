@@ -15,7 +15,7 @@ import (
 
 func TestChownAdviceWorksBeforeTheDirectoryExists(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new volume/log")
-	fix := Folder(dir).Failed("write", AutoPendingName, fs.ErrPermission).(*problem.Problem).Fix
+	fix := Directory(dir).Failed("write", AutoPendingName, fs.ErrPermission).(*problem.Problem).Fix
 	_, command, _ := strings.Cut(fix, "run as root: ")
 	for range 2 {
 		if out, err := exec.Command("sh", "-c", command).CombinedOutput(); err != nil {
