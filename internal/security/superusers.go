@@ -22,5 +22,5 @@ const (
 	FixRefusedController = "list the users of all controllers, this one too, in super.users of each controller, " +
 		"and restart the controllers one at a time"
 	ACLForNow = "if a restart would stop the quorum, for example while a voter is down, an ACL lets you postpone the " +
-		"restarts, but voters that have only ACLs cannot elect a leader after a full stop"
+		"restarts, but voters that have only ACLs cannot elect a leader after all of them have stopped"
 )

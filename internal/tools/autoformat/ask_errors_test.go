@@ -11,11 +11,11 @@ import (
 	"kstorage/internal/base/problem"
 )
 
-// An ACL lets a controller join too, but such voters elect no leader after a full stop.
+// An ACL lets a controller join too, but such voters cannot elect a leader after all of them have stopped.
 func TestAdviceForRefusedNode(t *testing.T) {
 	const (
 		superUsers = `.*\nlist the users of all controllers, [^\n]* super.users [^\n]* restart [^\n]*\n`
-		acl        = `[^\n]* voter is down, an ACL [^\n]* full stop\n[^\n]* permission [^\n]*\n[^\n]*ANONYMOUS`
+		acl        = `[^\n]* voter is down, an ACL [^\n]* have stopped\n[^\n]* permission [^\n]*\n[^\n]*ANONYMOUS`
 	)
 	for roles, want := range map[string]string{
 		"controller":        superUsers + acl,
