@@ -28,6 +28,9 @@ func TestUpgradeKeepsTheQuorum(t *testing.T) {
 
 	t.Run("three voters with SASL", func(t *testing.T) {
 		s := newSiteWithoutDNS(t, "4.4")
+		// If the broker asks a follower first, it learns the leader's address localhost. Without bootstrap servers, it
+		// would then keep trying that address, and never start.
+		s.addLine(t, ofBroker, serversKey+"="+strings.Join(s.entries, ","))
 		for i := range s.nodes {
 			s.addLine(t, i, "listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT\n"+
 				"sasl.mechanism.controller.protocol=PLAIN\nlistener.name.controller.sasl.enabled.mechanisms=PLAIN\n"+
