@@ -3,6 +3,7 @@
 package interop
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -41,11 +42,11 @@ func TestUpgradeKeepsTheQuorum(t *testing.T) {
 			}
 			s.format(t, i, "--release-version", "4.3")
 		}
-		s.startAll(t)
+		s.startDespiteLocalhost(t)
 		requireBroker(t, s)
 		s.upgrade(t, throughBroker, guide).require(t, 0, leftOut+`repeat the upgrade with --config NODE\d.properties`)
 		killServers(s.servers[:]...)
-		s.startAll(t)
+		s.startDespiteLocalhost(t)
 		requireBroker(t, s)
 
 		withFile := "--config=" + s.nodes[0].config
@@ -98,5 +99,21 @@ func TestUpgradeKeepsTheQuorum(t *testing.T) {
 			}
 			s.restart(t, ofBroker)
 		})
+	}
+}
+
+// startDespiteLocalhost starts a static quorum whose voters advertise localhost, and a broker.
+//
+// A follower fetches from the leader only if it has connected to the leader's entry in controller.quorum.voters before
+// it learns the advertised address. Otherwise it keeps fetching from itself. A restart ends that, because a voter
+// remembers the leader's id, and looks up its entry.
+func (s *siteWithoutDNS) startDespiteLocalhost(t *testing.T) {
+	s.startAll(t)
+	r := s.machines[0].kstorage(t, s.nodes[0], "status", "--wait", "--timeout=20s")
+	for i := range s.entries {
+		if strings.Contains(r.stdout, fmt.Sprintf("voter %d is down", i+1)) {
+			t.Logf("restarting voter %d, which does not reach the leader", i+1)
+			s.restart(t, i)
+		}
 	}
 }
