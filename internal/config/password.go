@@ -1,7 +1,6 @@
 package config
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -32,13 +31,11 @@ func hasPasswordName(text, suffix string) bool {
 	return slices.ContainsFunc(PasswordSettings(), func(name string) bool { return strings.Contains(text, name+suffix) })
 }
 
-// MayShow reports whether a message may repeat a value of a setting. The value must be a reference to a config
-// provider, or belong to a known setting that is no password. It must not set a password itself, as it does if several
-// settings were passed in one argument.
+// MayShow reports whether a message may repeat a value of a setting. The value must belong to a known setting that is
+// no password. It must not set a password itself, as it does if several settings were passed in one argument.
+//
+// A reference is no exception. Without the file's config providers, ${PW:changeit} cannot be told from ${env:PW}.
 func MayShow(key, value string) bool {
-	if _, isKnown := settingOf(key); !isKnown || SetsPassword(value) {
-		return false
-	}
-	// The shell's ${NAME:-default} is no such reference, and its default may be the password.
-	return !isSecret(key) || regexp.MustCompile(`^\$\{[\w.-]+:[^-=}][^}]*\}\s*$`).MatchString(value)
+	_, isKnown := settingOf(key)
+	return isKnown && !isSecret(key) && !SetsPassword(value)
 }

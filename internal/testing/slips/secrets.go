@@ -52,6 +52,8 @@ var secretSlips = []string{
 	"CALL|KEY=VALUE.properties",
 	"CALL|KEY=${file:a:b}VALUE",
 	"CALL|KEY=${NAME:-VALUE}",
+	"CALL|KEY=${NAME:VALUE}",
+	"CALL|KEY=${env:NAME:-VALUE}",
 }
 
 // pluginSlips is like secretSlips, for the setting of a plugin. Its name does not show whether it is a secret.
