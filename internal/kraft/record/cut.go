@@ -40,17 +40,16 @@ type Extent struct {
 // It reads through one small buffer. An error ends the batches: ErrOldFormat, or that of segment.
 func IntactAfterCut(segment io.ReaderAt, sizeBytes, baseOffset int64) iter.Seq2[Extent, error] {
 	return func(yield func(Extent, error) bool) {
-		s := &segmentScanner{segment: segment, sizeBytes: sizeBytes, baseOffset: baseOffset}
-		s.window = make([]byte, 0, min(windowBytes, sizeBytes))
+		s := newSegmentScanner(segment, sizeBytes, baseOffset)
 		cut, lastKept := s.findCut()
-		for batch, found := s.search(cut, lastKept); found; batch, found = s.search(batch.End, lastKept) {
-			if !yield(batch, nil) {
-				return
-			}
-		}
-		if s.err != nil {
-			yield(Extent{}, s.err)
-		}
+		s.yieldFrom(cut, lastKept, yield)
+	}
+}
+
+// IntactBatches is IntactAfterCut for all intact batches of a segment, including those before the cut.
+func IntactBatches(segment io.ReaderAt, sizeBytes, baseOffset int64) iter.Seq2[Extent, error] {
+	return func(yield func(Extent, error) bool) {
+		newSegmentScanner(segment, sizeBytes, baseOffset).yieldFrom(0, baseOffset-1, yield)
 	}
 }
 
@@ -63,6 +62,23 @@ type segmentScanner struct {
 	window   []byte // a part of the segment
 	windowAt int64
 	err      error
+}
+
+func newSegmentScanner(segment io.ReaderAt, sizeBytes, baseOffset int64) *segmentScanner {
+	window := make([]byte, 0, min(windowBytes, sizeBytes))
+	return &segmentScanner{segment: segment, sizeBytes: sizeBytes, baseOffset: baseOffset, window: window}
+}
+
+// yieldFrom yields the intact batches from a position on whose offsets follow lastKept, and then any error.
+func (s *segmentScanner) yieldFrom(position, lastKept int64, yield func(Extent, error) bool) {
+	for batch, found := s.search(position, lastKept); found; batch, found = s.search(batch.End, lastKept) {
+		if !yield(batch, nil) {
+			return
+		}
+	}
+	if s.err != nil {
+		yield(Extent{}, s.err)
+	}
 }
 
 // findCut returns the position at which Kafka cuts the segment, and the last offset that it keeps.

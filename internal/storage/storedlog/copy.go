@@ -50,7 +50,8 @@ type Copy struct {
 	Image     *metadata.Image `json:"-"` // nil if ReplayErr is set; also if Corrupt is set, except after Salvage
 	ReplayErr error           `json:"-"` // the first record that is unknown, or contradicts earlier ones
 	Dynamic   bool            `json:"-"` // the voters are in the metadata log
-	Recovered raft.Recovered  `json:"-"` // what a starting node would find in the log
+	Recovered raft.Recovered  `json:"-"` // what a starting node would find in the log, unless Resumed is set
+	Resumed   bool            `json:"-"` // Salvage has used records after the snapshot that a start would not reach
 	IdleFrom  int64           `json:"-"` // from this offset on, the log has only no-ops and control records
 
 	corruptions map[*problem.Problem]*raftlog.CorruptError // the cause of each problem that is a corrupt file
@@ -97,7 +98,7 @@ const markEvery = 4096
 // readable copy. Corruption is no error: see Copy.Problems. A corrupt copy has no image, because the caller would take
 // the records that are left for the node's whole state.
 func Read(fsys disk.FS, path string) (*Copy, error) {
-	c, err := Salvage(fsys, path, nil)
+	c, err := readCopy(fsys, path, (*Copy).open, nil)
 	if err == nil && c.Corrupt {
 		c.Image = nil
 	}
@@ -105,8 +106,15 @@ func Read(fsys disk.FS, path string) (*Copy, error) {
 }
 
 // Salvage is Read for a caller that wants what is left of a corrupt log. The image then lacks an unknown number of
-// records, perhaps all.
+// records, perhaps all. If the newest snapshot covers the corruption, the image has the records after that snapshot.
 func Salvage(fsys disk.FS, path string, progress Progress) (*Copy, error) {
+	return readCopy(fsys, path, (*Copy).openAndResume, progress)
+}
+
+// opener opens the log of a copy, and adds its corruptions to the copy.
+type opener func(*Copy, disk.FS, Progress) (*raftlog.Log, raft.Recovered, error)
+
+func readCopy(fsys disk.FS, path string, open opener, progress Progress) (*Copy, error) {
 	defer progress.Show("")
 	path = filepath.Clean(path)
 	if filepath.Base(path) == checkpoint.MetadataDir {
@@ -127,7 +135,7 @@ func Salvage(fsys disk.FS, path string, progress Progress) (*Copy, error) {
 			Err:   err,
 		}
 	}
-	c, err := readStable(fsys, path, progress)
+	c, err := readStable(fsys, path, open, progress)
 	if err != nil {
 		return nil, unreadableLog(path, err)
 	}
@@ -161,9 +169,9 @@ func fixNoLog(fsys disk.FS, path string) string {
 		"if this is that directory, and its node has run, the log is lost: see docs/replace-a-disk.md"
 }
 
-func readStable(fsys disk.FS, path string, progress Progress) (c *Copy, err error) {
+func readStable(fsys disk.FS, path string, open opener, progress Progress) (c *Copy, err error) {
 	untilStable(func() error {
-		c, err = read(fsys, path, progress)
+		c, err = read(fsys, path, open, progress)
 		if err != nil {
 			return err
 		}
@@ -187,7 +195,7 @@ func untilStable(read func() error) {
 	}
 }
 
-func read(fsys disk.FS, path string, progress Progress) (*Copy, error) {
+func read(fsys disk.FS, path string, open opener, progress Progress) (*Copy, error) {
 	c := &Copy{Path: path, NodeID: int32(raft.None), Marks: []Mark{}, Problems: []*problem.Problem{}}
 	d := metaprops.Load([]string{path}, path, fsys).Dirs[0]
 	if d.State == metaprops.Formatted {
@@ -211,7 +219,7 @@ func read(fsys disk.FS, path string, progress Progress) (*Copy, error) {
 	if err != nil {
 		return nil, err
 	}
-	log, recovered, err := c.open(fsys, progress)
+	log, recovered, err := open(c, fsys, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -265,6 +273,25 @@ func (c *Copy) open(fsys disk.FS, progress Progress) (*raftlog.Log, raft.Recover
 			return nil, recovered, err
 		}
 	}
+}
+
+// openAndResume is open, but it also uses the intact batches after the newest snapshot, if a corruption has hidden them.
+func (c *Copy) openAndResume(fsys disk.FS, progress Progress) (*raftlog.Log, raft.Recovered, error) {
+	log, recovered, err := c.open(fsys, progress)
+	if err != nil {
+		return nil, recovered, err
+	}
+	view, err := resumeAfterSnapshot(fsys, filepath.Join(c.Path, checkpoint.MetadataDir), recovered, c.Corrupt)
+	if view == nil && err == nil {
+		return log, recovered, nil
+	}
+	log.Close()
+	if err != nil {
+		return nil, recovered, err
+	}
+	c.Resumed = true
+	rest := Copy{Path: c.Path} // its problems are dropped: they would name a segment that exists only in the view
+	return rest.open(view, progress)
 }
 
 func (c *Copy) addCorruption(corruption *raftlog.CorruptError) {

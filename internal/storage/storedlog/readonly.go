@@ -93,6 +93,24 @@ func (s readOnlyFS) Open(name string) (disk.Reader, error) {
 	return f, err
 }
 
+func (s readOnlyFS) Stat(name string) (fs.FileInfo, error) {
+	info, err := s.FS.Stat(name)
+	if end, ok := s.ends[name]; ok && err == nil {
+		return partInfo{info, info.Name(), end}, nil
+	}
+	return info, err
+}
+
+// partInfo describes a part of a file as if it were a whole file.
+type partInfo struct {
+	fs.FileInfo
+	name      string
+	sizeBytes int64
+}
+
+func (i partInfo) Name() string { return i.name }
+func (i partInfo) Size() int64  { return i.sizeBytes }
+
 // filteredFile is a file whose Read goes through another reader, for example one that ends earlier.
 type filteredFile struct {
 	disk.Reader

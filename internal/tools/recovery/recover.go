@@ -257,7 +257,7 @@ func (s *Survey) refuseLostRecords(o Options) []*problem.Problem {
 
 // isRecovered reports whether the node has the furthest copy, and is its only voter.
 func (s *Survey) isRecovered(o Options) bool {
-	if !s.continuesOwnLog(o) {
+	if !s.continuesOwnLog(o) || s.furthest().Resumed { // a mere start would discard the records after the snapshot
 		return false
 	}
 	from := s.furthest()
