@@ -1,7 +1,9 @@
 package main
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -32,6 +34,9 @@ func TestPlanNamesRestartedBrokersAndStrays(t *testing.T) {
 	}
 }
 
+const loneStaticVoter = "process.roles=controller\nnode.id=1\nlisteners=C://localhost:9093\n" +
+	"controller.listener.names=C\ncontroller.quorum.voters=1@localhost:9093\nlog.dirs=d\n"
+
 // The runs need no network: the only broker has a report, and the address of the other voter has no port.
 func TestRecoverTakesItsOptions(t *testing.T) {
 	const id = "K1hPz5rNQ3ODiMrn4pLjMA"
@@ -41,8 +46,7 @@ func TestRecoverTakesItsOptions(t *testing.T) {
 	state := uncheckedSnapshot(t, 1, snapshot.FeatureLevel("metadata.version", 33), broker)
 	must(t, os.MkdirAll("d/__cluster_metadata-0", 0o755))
 	for name, content := range map[string]string{
-		"F": "process.roles=controller\nnode.id=1\nlisteners=C://localhost:9093\ncontroller.listener.names=C\n" +
-			"controller.quorum.voters=1@localhost:9093\nlog.dirs=d\n",
+		"F":      loneStaticVoter,
 		"report": `{"copies": [{"nodeId": 4, "voters": [{"nodeId": 2, "addresses": ["no-port"]}]}]}`,
 
 		"d/meta.properties": "version=1\nnode.id=1\ndirectory.id=IPSRFnY5RtqEmJV5clXmdA\ncluster.id=" + id,
@@ -70,6 +74,44 @@ func TestRecoverTakesItsOptions(t *testing.T) {
 		out, exit := runInProcess(strings.Fields("recover -c F --from report "+step.options), nil)
 		if exit != step.exit || !strings.Contains(out, step.want) {
 			t.Fatalf("%s: want exit code %d and %q, got %d:\n%s", step.options, step.exit, step.want, exit, out)
+		}
+	}
+}
+
+// Broker 4 has followed an earlier recovery at offset 9. Broker 5 has not, and has three more records.
+func TestRecoverNamesRecordsFromBeforeEarlierRecovery(t *testing.T) {
+	const id = "K1hPz5rNQ3ODiMrn4pLjMA"
+	t.Chdir(t.TempDir())
+	must(t, os.WriteFile("F", []byte(loneStaticVoter), 0o644))
+	for i, node := range []struct {
+		dir    string
+		nodeID int
+		newest snapshot.ID
+	}{
+		{"d", 1, snapshot.ID{EndOffset: 9, Epoch: 1}},
+		{"followed", 4, snapshot.ID{EndOffset: 10, Epoch: 1 + storedlog.EpochJump}},
+		{"older", 5, snapshot.ID{EndOffset: 12, Epoch: 1}},
+	} {
+		broker, err := (&record.RegisterBroker{BrokerID: 4, Fenced: true}).AppendValue(nil)
+		must(t, err)
+		log := filepath.Join(node.dir, "__cluster_metadata-0")
+		state := uncheckedSnapshot(t, node.newest.Epoch, snapshot.FeatureLevel("metadata.version", 33), broker)
+		meta := fmt.Sprintf("version=1\nnode.id=%d\ndirectory.id=%dPSRFnY5RtqEmJV5clXmdA\ncluster.id=%s", node.nodeID, i, id)
+		must(t, os.MkdirAll(log, 0o755))
+		must(t, os.WriteFile(filepath.Join(node.dir, "meta.properties"), []byte(meta), 0o644))
+		must(t, os.WriteFile(filepath.Join(log, node.newest.String()), state, 0o644))
+		must(t, os.WriteFile(filepath.Join(log, fmt.Sprintf("%020d.log", node.newest.EndOffset)), nil, 0o644))
+	}
+	const finding = "node 5 has 3 records that are missing from the recovered cluster"
+	for _, step := range []struct{ options, want string }{
+		{"--json", `"lostRecords": []`},
+		{"--from older", "leaves out records of older copies:\n  " + finding + ": older, from offset 9 on\n"},
+		{"--from older --json", `"what": "` + finding},
+		{"--from older --cluster-id " + id, "\nRecovered."},
+	} {
+		out, exit := runInProcess(strings.Fields("recover -c F --stopped 1 --from followed "+step.options), nil)
+		if exit != 0 || !strings.Contains(out, step.want) {
+			t.Errorf("%s: want exit code 0 and %q, got %d:\n%s", step.options, step.want, exit, out)
 		}
 	}
 }

@@ -42,6 +42,7 @@ func planText(r *recovery.Result, self int32) string {
 			fmt.Fprintf(&b, "The copy in %s is corrupt, and is used only up to offset %d.\n", c.Path, c.EndOffset-1)
 		}
 	}
+	b.WriteString(lostRecordsText(r))
 	if r.From.Unfinished {
 		b.WriteString("The last transaction in the newest copy is incomplete and is discarded.\n")
 	}
@@ -74,6 +75,20 @@ func planText(r *recovery.Result, self int32) string {
 	}
 	fmt.Fprintf(&b, "New file: %s\n", r.File)
 	return b.String()
+}
+
+// lostRecordsText names the records that the plan leaves out, because its copy has followed an earlier recovery.
+func lostRecordsText(r *recovery.Result) string {
+	if len(r.LostRecords) == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("The metadata of node %d is from after an earlier recovery, "+
+		"so this plan leaves out records of older copies:\n", r.From.NodeID)
+	for _, p := range r.LostRecords {
+		text += "  " + p.Error() + "\n"
+	}
+	return text + "These records may have topics. If you need them, do not go on with this plan, and see\n" +
+		"\"If a broker stops after the recovery\" in docs/disaster-recovery.md.\n"
 }
 
 // offlineText says what the recovery means for the partitions.

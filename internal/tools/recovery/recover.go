@@ -146,6 +146,10 @@ type Plan struct {
 	Unheard    []int32  // only if Recovered: brokers that may have newer metadata
 	Steps      []Step   // what is left to do afterwards
 
+	// LostRecords names the copies from before an earlier recovery that have records which the recovery lacked. From has
+	// followed that recovery, so this plan lacks them too.
+	LostRecords []*problem.Problem
+
 	logDir  string
 	header  snapshot.Header
 	image   *metadata.Image
@@ -174,6 +178,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 		p.Steps = s.steps(o, from.Image, p.Offline)
 		return p, nil
 	}
+	p.LostRecords = s.lostRecords()
 	p.Lost = registered(o.declaredLost(), from.Image)
 	p.LostDisks = o.lostDisks(from.Image)
 	p.Restarted = s.restartedBrokers(o)
