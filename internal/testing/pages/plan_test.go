@@ -73,6 +73,7 @@ type step struct {
 	exit       string // exit=
 	needsKafka bool   // needs=kafka
 	background bool   // terminal=own
+	newIDs     bool   // ids=new
 }
 
 // stepsOf returns a step for each sh block of a page.
@@ -172,6 +173,8 @@ func (s *step) setOptions(options string) error {
 			s.needsKafka = true
 		case option == "terminal=own":
 			s.background = true
+		case option == "ids=new":
+			s.newIDs = true
 		default:
 			return fmt.Errorf("unknown option %q", option)
 		}
