@@ -117,7 +117,8 @@ func TestCopiedAddressOfSASLBrokers(t *testing.T) {
 		writeFile(t, file, readFile(t, file)+"listener.name.plaintext.plain."+login+"\n")
 	}
 	c.logins = []sasl.Mechanism{plain.Auth{User: "admin", Pass: "secret"}.AsMechanism()}
-	withLogin := statusThroughBroker + "--command-config " + writeAdminFile(t) + " "
+	adminFile := writeAdminFile(t)
+	withLogin := statusThroughBroker + "--command-config " + adminFile + " "
 	c.bootstrap(1)
 
 	c.restartUnchecked("PLAINTEXT://kafka2:9092")
@@ -131,12 +132,27 @@ func TestCopiedAddressOfSASLBrokers(t *testing.T) {
 
 	// Once broker 3 leads alone, no check passes, so both verdicts must say that it restarts anyway.
 	c.electPreferredLeaders()
-	c.awaitOutput(withLogin+"--can-stop 3", 1, "with --bootstrap-controller; if no check passes .* restart it anyway")
+	c.awaitOutput(withLogin+"--can-stop 3", 1, "with --bootstrap-controller; if no check passes, restart it anyway")
 	c.awaitOutput(statusThroughController+"--can-stop 3", 1, "restart that broker although this check refuses")
+	c.requireAddressIsOnlyReason(adminFile)
 	c.restartUnchecked("PLAINTEXT://kafka3:9092")
 	c.requireRepaired(withLogin)
 	c.succeed(1, statusThroughController+"--brokers 2 --partitions")
 	c.succeed(1, statusThroughController+"--can-stop 2")
+}
+
+// requireAddressIsOnlyReason makes the checks after which docs/upgrade.md lets broker 3 restart despite a refusal.
+func (c *voterCluster) requireAddressIsOnlyReason(adminFile string) {
+	const partitions = `\d+ partitions? \([^)]*\) would (have no leader|be below min.insync.replicas); `
+	c.awaitOutput(statusThroughController+"--can-stop 3 --min-insync-replicas 1", 1,
+		`^Node 3 cannot stop: (`+partitions+`)+brokers 2,3 share the address [^\n]*docs/upgrade.md\)\.\n`)
+
+	scripts := c.t.TempDir()
+	if err := c.kafka.jvm.WriteScripts(scripts); err != nil {
+		c.t.Fatal(err)
+	}
+	list := regexp.MustCompile(`kafka-topics.sh --bootstrap-server .*`).FindString(readFile(c.t, "../docs/upgrade.md"))
+	c.awaitOutput(scripts+"/"+list+" --command-config "+adminFile, 0, `^(\tTopic: [^\n]*\tLeader: 3\t[^\n]*\n)+$`)
 }
 
 // awaitOutput repeats a command on the first machine until it has this exit code and output.

@@ -21,6 +21,8 @@ const (
 	copiedFromFive = "broker 6 shares the address b5:1 with broker 5, and does not respond there"
 	atMostOne      = "brokers 5,6 share the address b5:1, so clients reach at most one of them"
 	correctAddress = "correct its advertised.listeners, and restart it"
+
+	onlyIfSoleReason = "only if all other nodes are up, and the shared address is the only reason for the refusal"
 )
 
 var allBrokers = HealthQuestion{Requirements: health.Requirements{Brokers: 3, Partitions: true}}
@@ -113,7 +115,7 @@ func TestLeaderWithCopiedAddressCanStop(t *testing.T) {
 		// On another listener, the broker may serve its partitions.
 		v, _ = StopQuestion{NodeID: 6}.Ask(t.Context(), m.client(nodes, "b4:1"))
 		checkVerdict(t, "through a broker", v, correctAddress+" when this check passes with --bootstrap-controller")
-		checkVerdict(t, "without a checked answer", v, "although all other nodes are up, restart it anyway")
+		checkVerdict(t, "without a checked answer", v, "restart it anyway, but "+onlyIfSoleReason)
 
 		m.isr = []int32{4, 6}
 		v, _ = StopQuestion{NodeID: 6}.Ask(t.Context(), m.client(nodes, "c1:1"))
@@ -216,6 +218,7 @@ func TestSharedAddressThatCannotBeChecked(t *testing.T) {
 			v, _ := StopQuestion{NodeID: id, MinISR: 2}.Ask(t.Context(), client())
 			checkVerdict(t, fmt.Sprint("broker ", id), v, atMostOne)
 			checkVerdict(t, fmt.Sprint("the way out for broker ", id), v, "restart that broker although this check refuses")
+			checkVerdict(t, fmt.Sprint("its condition for broker ", id), v, onlyIfSoleReason)
 			throughBroker := strings.HasSuffix(t.Name(), "broker")
 			if strings.Contains(reasonOf(v), "first run this check with --bootstrap-controller") != throughBroker {
 				t.Errorf("broker %d: only a client of a broker must be sent to the controllers: %s", id, reasonOf(v))

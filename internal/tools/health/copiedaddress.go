@@ -22,7 +22,12 @@ type SharedAddress struct {
 	Copies []int32
 }
 
-const fixCopiedAddress = "correct its advertised.listeners, and restart it"
+const (
+	fixCopiedAddress = "correct its advertised.listeners, and restart it"
+	// onlyIfSoleReason keeps a restart despite a refusal from overruling a voter or a replica that is still catching up.
+	onlyIfSoleReason = "only if all other nodes are up, and the shared address is the only reason for the refusal"
+	seeCopiedAddress = `see "Restart a broker with a copied address" in docs/upgrade.md`
+)
 
 func (a *SharedAddress) isUnchecked() bool { return a != nil && len(a.Copies) == 0 }
 
@@ -74,9 +79,9 @@ func (v *View) addressObstacle(a *SharedAddress) string {
 		tryFirst = v.IfControllersServe("first run this check with --bootstrap-controller, which may find the copy; " +
 			"if it does not, ")
 	}
-	return fmt.Sprintf("%s: %s%s although this check refuses, because that is the repair (one broker at a time, while "+
-		"all other nodes are up; the partitions that it leads may be offline meanwhile; "+
-		`see "Restart a broker with a copied address" in docs/upgrade.md)`, a.describe(), tryFirst, a.fix())
+	return fmt.Sprintf("%s: %s%s although this check refuses, because that is the repair (one broker at a time, and "+
+		"%s; the partitions that it leads may be offline meanwhile; %s)",
+		a.describe(), tryFirst, a.fix(), onlyIfSoleReason, seeCopiedAddress)
 }
 
 // addressToBlame returns the shared address of a running broker, or nil. Its sentence replaces the one about that
@@ -147,7 +152,8 @@ func (v *View) ownCopiedAddress(stopping int32) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("this node shares the address %s, and does not respond there, so its followers may "+
-		"never catch up: %s when this check passes%s; if no check passes although all other nodes are up, "+
-		"restart it anyway, and expect the partitions that it leads to be offline meanwhile",
-		n.Shared.Address, fixCopiedAddress, v.IfControllersServe(" with --bootstrap-controller"))}
+		"never catch up: %s when this check passes%s; if no check passes, restart it anyway, but %s "+
+		"(the partitions that it leads are offline meanwhile; %s)",
+		n.Shared.Address, fixCopiedAddress, v.IfControllersServe(" with --bootstrap-controller"),
+		onlyIfSoleReason, seeCopiedAddress)}
 }
