@@ -135,13 +135,15 @@ func TestKafkaImage(t *testing.T) {
 	}
 	d := newDocker(t)
 	client := newTraffic(d.site, "localhost:9092")
+	blocks := d.blocks(recipes.InOwnContainer)
+	start, remove := blocks[0], blocks[1]
 	for _, record := range []string{"first", "in a new container"} {
-		if out := d.sh(d.blocks("Run kstorage in a container of its own")[0]); strings.Contains(out, "WARNING") {
+		if out := d.sh(start); strings.Contains(out, "WARNING") {
 			t.Errorf("format warns:\n%s", out)
 		}
 		d.awaitLog("kafka", serverStarted)
+		d.requireQuietGuard(d.log("kafka"))
 		client.check(record)
-		d.sh("docker stop -t 240 kafka")
-		d.await("the engine removes the container", func() bool { return d.output("ps", "--all", "--quiet") == "" })
+		d.sh(remove)
 	}
 }

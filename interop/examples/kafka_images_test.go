@@ -36,7 +36,7 @@ const addRuntime = `cd "$1"; umask 022; mkdir -p opt/java usr/bin usr/local/bin;
 	java=$(dirname "$(dirname "$(readlink -f "$(command -v java)")")")
 	(cd "$java"; find -L bin/java conf lib -type f ! -name src.zip ! -name ct.sym ! -name '*_nocoops.jsa' \
 		-exec cp -L --parents -t "$1/opt/java" {} +)
-	for program in sh bash env grep printenv tar tr; do cp -L /bin/$program usr/bin; done
+	for program in sh bash chown env grep printenv tar tr; do cp -L /bin/$program usr/bin; done
 	ldd usr/bin/* opt/java/bin/java opt/java/lib/server/libjvm.so opt/java/lib/libzip.so 2>/dev/null |
 		grep -Eo '\s/(usr/)?lib\S*' | sort -u | xargs cp -L --parents -t .
 	echo 'hosts: files dns' >etc/nsswitch.conf

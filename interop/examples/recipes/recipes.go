@@ -10,6 +10,9 @@ import (
 // InKafkasContainer is the heading of the recipe that Convert follows.
 const InKafkasContainer = "Run kstorage in Kafka's container"
 
+// InOwnContainer is the heading of the recipe that leaves Kafka's image unchanged.
+const InOwnContainer = "Run kstorage in a container of its own"
+
 var (
 	block     = regexp.MustCompile(`(?m)(^    .*\n)+`)
 	imageLine = regexp.MustCompile(`(?m)^    image: (.*)\n`)

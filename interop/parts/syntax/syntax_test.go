@@ -68,7 +68,7 @@ func TestCompose(t *testing.T) {
 	}
 }
 
-// The page breaks the script of the command into two lines, which YAML must join.
+// The page breaks the script of the command into several lines, which YAML must join.
 func TestConvertedSetUps(t *testing.T) {
 	page := recipes.Page(read(t, root+"/docs/docker.md"))
 	script := regexp.MustCompile(`^sh -c kstorage format .* && exec \S+ /tmp/server.properties$`)
