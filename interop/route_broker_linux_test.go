@@ -105,7 +105,7 @@ func (c staticBroker) startVoter(t *testing.T, m machine, n *node) *server {
 	return m.startKstorage(t, n)
 }
 
-// followFix does what the first line of the refusal's fix says.
+// followFix follows the refusal's fix. No broker runs yet, so it skips the step that protects running brokers.
 func (c staticBroker) followFix(t *testing.T, machines []machine, voters []*server, broker *node) {
 	if !c.entries {
 		writeFile(t, broker.config, readFile(t, broker.config)+namedVoters+"\n")

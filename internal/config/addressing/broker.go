@@ -90,8 +90,8 @@ func (r BrokerRoute) Fault() *BrokerFault {
 	fault := &BrokerFault{Problem: problem.Problem{
 		What: fmt.Sprintf("node %d leads, but advertises %s, %s; a Kafka broker fetches the metadata at that address",
 			r.LeaderID, r.Advertised, r.Responder.clause()),
-		Fix: fmt.Sprintf("in advertised.listeners of node %d, give the controller listener an address that the brokers "+
-			"reach, such as %s, and restart that node", r.LeaderID, r.File.Entries[r.LeaderID]),
+		Fix: BrokersFirst(fmt.Sprintf("in advertised.listeners of node %d, give the controller listener an address that "+
+			"the brokers reach, such as %s, and restart that node", r.LeaderID, r.File.Entries[r.LeaderID])),
 	}}
 	if len(r.File.Entries) == 1 { // the broker runs, at least until the leader restarts
 		return fault
@@ -100,8 +100,8 @@ func (r BrokerRoute) Fault() *BrokerFault {
 	// Kafka's follower keeps the connection, so the broker never returns to its list.
 	fault.stopsNewer = r.Responder == Follower || (r.Responder == NoNode && !r.listMayReachLeader())
 	if fault.stopsNewer && r.Responder == NoNode {
-		fault.AddFix("or set controller.quorum.bootstrap.servers=" + strings.Join(addressesOf(r.File.Entries), ",") +
-			" on this node")
+		fault.AddFix("or leave the voters as they are, and set controller.quorum.bootstrap.servers=" +
+			strings.Join(addressesOf(r.File.Entries), ",") + " on this node")
 	}
 	return fault
 }

@@ -34,6 +34,8 @@ const (
 	atFollower = "node 1 leads, but advertises localhost:9093, where this machine reaches another controller"
 	noEntry    = "copy the line controller.quorum.voters"
 	shared     = "voters 1,2,3 advertise the same address, localhost:9093"
+
+	brokersFirst = "first make sure that each broker has the voters' hosts and ports in " + listKey
 )
 
 // waiting says for which servers --auto waits.
@@ -216,6 +218,10 @@ func (c setUp) checkText(t *testing.T, what, text string) {
 	t.Helper()
 	if (text == "") != (c.message == "") || !strings.Contains(text, c.message) {
 		t.Errorf("%s: got %q, want %q", what, text, c.message)
+	}
+	before, _, changesVoter := strings.Cut(text, "advertised.listeners")
+	if changesVoter && !strings.Contains(before, brokersFirst) {
+		t.Errorf("%s: the fix does not begin with the brokers: %s", what, text)
 	}
 }
 

@@ -3,6 +3,7 @@ package autoformat
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"kstorage/features"
@@ -136,8 +137,8 @@ func (n *joiningNode) warnOfAddresses(view clusterView) {
 		return
 	}
 	if address, voters := addressing.Shared(n.registeredAddresses(view.image)); address != "" {
-		n.warn("%s advertise the same address, %s, so a Kafka broker can lose the leader in an election; "+
-			"give each of them its own address in advertised.listeners", problem.Named("voter", voters), address)
+		n.warn("%s advertise the same address, %s, so a Kafka broker can lose the leader in an election; %s",
+			problem.Named("voter", voters), address, strings.ReplaceAll(addressing.FixShared, "\n", "; "))
 	}
 }
 

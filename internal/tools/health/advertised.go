@@ -42,9 +42,6 @@ func sharing(address string, voters []int32) string {
 	return fmt.Sprintf("the %s advertise the same address, %s", problem.Named("voter", voters), address)
 }
 
-// fixSharing is the way out of a conflict.
-const fixSharing = "give each its own address in advertised.listeners, and restart them one at a time"
-
 // conflict adds the effects on a static quorum to a result of sharing.
 func conflict(shared string) string {
 	return shared + ", so a broker of Kafka 4.2 or newer can lose the leader. If the quorum becomes dynamic, " +
@@ -57,7 +54,8 @@ func (v *View) sharedAddressWarnings() []string {
 	if !q.Dynamic() {
 		advertised, _ := v.Advertised.Get()
 		if shared := sharing(addressing.Shared(advertised)); shared != "" {
-			return []string{conflict(shared) + "; " + fixSharing}
+			p := problem.Problem{What: conflict(shared), Fix: addressing.FixShared}
+			return []string{p.Warning()}
 		}
 		return nil
 	}

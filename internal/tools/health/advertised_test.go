@@ -2,9 +2,13 @@ package health
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/evidence"
 	"kstorage/internal/kraft/raft"
 )
 
@@ -60,5 +64,18 @@ func TestOutageNamesPageOnNewAddresses(t *testing.T) {
 		if strings.Contains(s.Outage.Fix, newAddressesPage) != c.want {
 			t.Errorf("%s: %s", name, s.Outage.Fix)
 		}
+	}
+}
+
+func TestFixForStaticVotersThatShareAnAddressBeginsWithTheBrokers(t *testing.T) {
+	v := cluster{voters: ids(1, 2, 3)}.view()
+	for i := range v.Watch.Last.Voters {
+		v.Watch.Last.Voters[i].DirectoryID = uuid.Nil
+	}
+	v.Advertised = evidence.Of(Advertised{1: "localhost:9093", 2: "localhost:9093", 3: "localhost:9093"})
+	got := strings.Join(v.sharedAddressWarnings(), "\n")
+	want := regexp.MustCompile(`^[^;]*; first .* each broker .*bootstrap\.servers.*; then .* advertised\.listeners`)
+	if !want.MatchString(got) {
+		t.Error(got)
 	}
 }

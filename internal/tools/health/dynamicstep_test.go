@@ -45,9 +45,11 @@ func TestStepWithAddressesThatNameNoMachine(t *testing.T) {
 	}
 }
 
-func TestAdviceForASharedAddressEndsWithTheWait(t *testing.T) {
+func TestAdviceForASharedAddressBeginsWithTheBrokersAndEndsWithTheWait(t *testing.T) {
 	got := stepOf(ByName, "a:1 a:2 a:3", "[::]:9 [::]:9 [::]:9").Obstacle()
-	if !strings.HasSuffix(got, "restart them one at a time; then wait ten seconds after the last restart") {
+	_, steps, _ := strings.Cut(got, "\n")
+	if !strings.HasPrefix(steps, "first make sure that each broker has ") ||
+		!strings.HasSuffix(steps, "restart them one at a time; then wait ten seconds after the last restart") {
 		t.Error(got)
 	}
 }

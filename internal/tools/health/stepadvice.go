@@ -45,8 +45,7 @@ func (s DynamicStep) describe(doubtful []addressing.Replacement) string {
 	}
 	lines := []string{
 		fmt.Sprintf("a dynamic quorum would look for %s. %s", strings.Join(voters, ", "), effect),
-		"first put the voters' hosts and ports into each broker's controller.quorum.bootstrap.servers, and restart one " +
-			"broker at a time; otherwise a broker of Kafka 4.2 or newer can keep looking for a voter at its former address",
+		"first " + addressing.PrepareBrokers,
 		"for each voter named above, take the address by which the other nodes list it in controller.quorum.voters, " +
 			"and write that into its advertised.listeners, keeping its other listeners, as in " + s.example(doubtful),
 	}

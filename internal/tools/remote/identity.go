@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/config/addressing"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/rendezvous"
@@ -131,6 +132,9 @@ func (c *Client) probeClusterID(ctx context.Context, clusterID string) (raft.Cod
 // because a name may resolve to an outdated IP address for a while.
 func otherCluster(m Member, named string) *Failure {
 	advertise := "give the node an address in advertised.listeners at which this machine reaches it"
+	if m.Leads {
+		advertise += "\nbefore you change that address, " + addressing.PrepareBrokers
+	}
 	return &Failure{
 		Cause: OtherCluster,
 		Reason: fmt.Sprintf("this address leads to %s, but %s belongs to the cluster %s",

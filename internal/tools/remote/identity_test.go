@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -148,4 +149,15 @@ func TestLocateAtTunnel(t *testing.T) {
 			t.Errorf("the tunnel was asked %d times, not once for broker 2 and once for broker 1", asked)
 		}
 	})
+}
+
+func TestFixForTheAddressOfALeaderNamesTheBrokers(t *testing.T) {
+	for _, leads := range []bool{false, true} {
+		fix := otherCluster(Member{Address: "localhost:9093", Leads: leads}, "another cluster").Fix
+		for _, text := range []string{fix.Client, fix.Node} {
+			if strings.Contains(text, "controller.quorum.bootstrap.servers") != leads {
+				t.Errorf("leads is %v: %s", leads, text)
+			}
+		}
+	}
 }

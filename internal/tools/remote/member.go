@@ -116,8 +116,8 @@ func LocalhostLeader(leaderID int32, advertised, askedAt string) *problem.Proble
 		leaderID, advertised)}
 	return &problem.Problem{
 		Where: cause.Text,
-		Fix: fmt.Sprintf("in advertised.listeners of node %d, give the controller listener a host that other machines "+
-			"reach, and restart the node", leaderID),
+		Fix: addressing.BrokersFirst(fmt.Sprintf("in advertised.listeners of node %d, give the controller listener "+
+			"a host that other machines reach, and restart the node", leaderID)),
 		Err: cause,
 	}
 }
