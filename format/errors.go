@@ -36,7 +36,7 @@ const (
 	EmptyClusterID                       // ClusterID, or the id in a file, is empty
 	BadClusterID                         // ClusterID is not UTF-8, has white space at an end, or has several lines
 	ClusterIDNotStored                   // the controller learns the cluster id from the quorum
-	EmptyProperties                      // a meta.properties is empty
+	EmptyProperties                      // a meta.properties is empty, or has only comments
 	OneDirectory                         // two paths lead to the same directory
 	LostProperties                       // a directory has a metadata log, but no meta.properties
 	LostMetadata                         // the node has lost its metadata log, and would start a second cluster

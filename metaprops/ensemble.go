@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/textfile"
 )
 
@@ -28,10 +29,21 @@ type Dir struct {
 	Missing    bool       // whether an Empty directory does not exist
 	Properties Properties // of a Formatted directory
 	Err        *DirError  // why a directory is Failed
+
+	// BlankWithText is set if Properties is Blank although the file has text, such as lines that are commented out.
+	BlankWithText bool
 }
 
 // File returns the path of the directory's meta.properties.
 func (d Dir) File() string { return javaPath(d.Path + "/" + FileName) }
+
+// DescribeBlank says what the file lacks, for a directory whose Properties are Blank.
+func (d Dir) DescribeBlank() string {
+	if d.BlankWithText {
+		return d.File() + " sets no node.id, cluster.id or directory.id"
+	}
+	return d.File() + " is empty"
+}
 
 // Ensemble has the log directories of a node.
 type Ensemble struct {
@@ -71,6 +83,7 @@ func loadDir(path string, files Files) Dir {
 			return d.failed(opDecode, d.File(), err)
 		}
 		d.State = Formatted
+		d.BlankWithText = d.Properties.Blank() && javatext.Trim(string(b)) != "" // that trims the zeros of a crash too
 		return d
 	}
 	// The directory may be the reason: one that cannot be searched may be formatted.

@@ -61,7 +61,7 @@ func (e Ensemble) report(nodeID int32, usesZooKeeper bool) Report {
 			continue
 		}
 		if p.Blank() {
-			warning("%s is empty", d.File())
+			warning("%s", d.DescribeBlank())
 		}
 		if p.NodeID != NoNode && nodeID != NoNode && p.NodeID != nodeID {
 			warning("%s has node id %d, but %d is configured; the server will not start", d.File(), p.NodeID, nodeID)

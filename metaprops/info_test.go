@@ -74,8 +74,11 @@ func TestReportBeyondKafka(t *testing.T) {
 		{"a copied disk", map[string]string{
 			"/d2": a1 + "directory.id=IPSRFnY5RtqEmJV5clXmdA", "/d1": a1 + "directory.id=IPSRFnY5RtqEmJV5clXmdA"},
 			[]string{"Duplicate directory ID IPSRFnY5RtqEmJV5clXmdA found. It is the ID of /d1 and of /d2."}, nil},
-		{"an empty file", map[string]string{"/d1": a1, "/d2": "#\n"},
+		{"an empty file", map[string]string{"/d1": a1, "/d2": "\x00\x00\n"},
 			[]string{"Mismatched cluster IDs between storage directories."}, []string{"/d2/meta.properties is empty"}},
+		{"only comments", map[string]string{"/d1": a1, "/d2": "#version=1\n#node.id=1\n"},
+			[]string{"Mismatched cluster IDs between storage directories."},
+			[]string{"/d2/meta.properties sets no node.id, cluster.id or directory.id"}},
 		{"a reserved id", map[string]string{"/d1": a1 + "directory.id=AAAAAAAAAAAAAAAAAAAAAA"}, nil,
 			[]string{"/d1/meta.properties has the reserved directory id AAAAAAAAAAAAAAAAAAAAAA; the server will not start"}},
 		{"another node id", map[string]string{"/d1": "version=1\nnode.id=7\ncluster.id=A\n"}, nil,

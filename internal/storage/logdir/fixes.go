@@ -26,10 +26,6 @@ var (
 )
 
 const (
-	// FixEmptyProperties is for a meta.properties without content.
-	FixEmptyProperties = "delete the empty file, and run the command again: " +
-		"it reports whether the file must be restored"
-
 	// KeepClusterID ends each fix for a node that meets another cluster id, because many guides advise that edit.
 	KeepClusterID = "do not edit cluster.id in meta.properties: a broker that joins another " +
 		"cluster discards all its partitions"
@@ -38,6 +34,15 @@ const (
 	FixCopiedDirectory = "take the copy out of log.dirs, and keep the directory that the node has used last\n" +
 		"to move the metadata log to another disk, see docs/format.md"
 )
+
+// FixBlankProperties is for a meta.properties without any of its properties. Its text may be the only copy of the ids.
+func FixBlankProperties(d metaprops.Dir) string {
+	if d.BlankWithText {
+		return "if those lines are commented out, remove the # before them, and before the line with version=\n" +
+			"otherwise restore the file from a backup, or move it out of the log directory and run the command again"
+	}
+	return "delete the empty file, and run the command again: it reports whether the file must be restored"
+}
 
 // FixReservedID is for a directory id that Kafka reserves.
 var FixReservedID = "set directory.id to the id by which the cluster knows the directory; " +

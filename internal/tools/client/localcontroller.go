@@ -12,6 +12,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/remote"
 	"kstorage/metaprops"
@@ -79,6 +80,8 @@ func ReadController(conf *config.Config, localHostName func() string) (v Control
 			Fix: "run the command on the controller's machine\n" +
 				"a new controller is first formatted with --auto or --no-initial-controllers, and started",
 		}
+	case dir.Properties.Blank():
+		return v, &problem.Problem{What: dir.DescribeBlank(), Fix: logdir.FixBlankProperties(dir)}
 	case dir.Properties.DirectoryID.IsZero():
 		return v, &problem.Problem{
 			What:  "the metadata directory of the controller has no directory id",

@@ -255,10 +255,11 @@ func (st *Storage) verify() error {
 	for _, d := range e.Dirs {
 		switch p := d.Properties; {
 		case p.Blank():
-			errs = append(errs, &problem.Problem{
-				What: d.File() + " is empty, probably because of a crash or a full disk",
-				Fix:  logdir.FixEmptyProperties,
-			})
+			what := d.DescribeBlank()
+			if !d.BlankWithText {
+				what += ", probably because of a crash or a full disk"
+			}
+			errs = append(errs, &problem.Problem{What: what, Fix: logdir.FixBlankProperties(d)})
 		case p.Version == metaprops.V0:
 			errs = append(errs, &problem.Problem{
 				What: d.File() + " has version 0, which is older than KRaft",
