@@ -61,3 +61,27 @@ func TestBrokerNeedsTheAdvertisedAddressOfAStaticLeader(t *testing.T) {
 		m.expect(m.online(), waitsFor+"a response of the leader")
 	})
 }
+
+// The voters 1 and 3 have lost their disks, and voter 2 has not noticed that its leader is gone.
+func TestFormerLeaderDoesNotWaitForItself(t *testing.T) {
+	const (
+		newLeader = waitsFor + "a new leader: n2:9093 still names this node as the leader\n" +
+			"start the other controllers; if a majority has lost its disks, see docs/disaster-recovery.md\n"
+		response = waitsFor + "a response of the leader: "
+	)
+	for _, c := range []struct {
+		name, voters, advertised, want string
+	}{
+		{"dynamic", "", "n1", newLeader},
+		{"static", staticVoters, "n1", newLeader},
+		{"another machine has this node.id", "", "other", response + "other:9093"},
+	} {
+		runOnFakeTime(t, c.name, func(t *testing.T) {
+			m := newMachine(t, "controller", c.voters)
+			l := m.startLeader()
+			l.LeaderID = 1
+			l.Endpoint.Host = c.advertised
+			m.expect(m.online(), c.want)
+		})
+	}
+}
