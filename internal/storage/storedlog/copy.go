@@ -295,11 +295,7 @@ func (c *Copy) openAndResume(fsys disk.FS, progress Progress) (*raftlog.Log, raf
 }
 
 func (c *Copy) addCorruption(corruption *raftlog.CorruptError) {
-	p := &problem.Problem{
-		What:  "the metadata log is corrupt: " + corruption.Reason,
-		Where: fmt.Sprintf("%s, byte %d", corruption.File, corruption.Offset),
-		Fix:   logdir.FixLostLog,
-	}
+	p := CorruptLog(corruption, logdir.FixLostLog)
 	c.Problems = append(c.Problems, p)
 	if c.corruptions == nil {
 		c.corruptions = map[*problem.Problem]*raftlog.CorruptError{}

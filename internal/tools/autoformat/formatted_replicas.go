@@ -90,13 +90,13 @@ func (n *formattedNode) askLeader(ctx context.Context) (Result, error) {
 	case isNeeded && !n.seesOtherLeader(ctx): // a recovery may have changed the voters since the node has stopped
 		return Result{}, &problem.Problem{
 			What:  n.replicas.Loss.WhyStartIsUnsafe(),
-			Where: "the quorum cannot elect other leaders without this node",
+			Where: n.replicas.Loss.Where("the quorum cannot elect other leaders without this node"),
 			Fix:   n.replicas.Loss.AdviceWithoutLeader(""),
 		}
 	case len(n.peers()) == 0:
 		return Result{}, &problem.Problem{
 			What:  n.replicas.Loss.WhyStartIsUnsafe(),
-			Where: "the node knows no other controller that could elect leaders",
+			Where: n.replicas.Loss.Where("the node knows no other controller that could elect leaders"),
 			Fix:   n.replicas.Loss.AdviceWithoutLeader(listOthers),
 		}
 	}

@@ -3,10 +3,8 @@ package nodedirs
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 
-	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/raftlog"
@@ -56,12 +54,9 @@ func (st *Storage) openLog() (MetadataLog, error) {
 		if newer := storedlog.NewerLog(st.fs, st.PartitionDir()); newer != nil {
 			return MetadataLog{}, newer
 		}
-		err = &problem.Problem{
-			What:  "the metadata log is corrupt: " + corrupt.Reason,
-			Where: fmt.Sprintf("%s, byte %d", corrupt.File, corrupt.Offset),
-			Fix:   cmp.Or(storedlog.FixByDeletion(st.fs, corrupt), st.fixLog()),
-			Err:   err,
-		}
+		p := storedlog.CorruptLog(corrupt, cmp.Or(storedlog.FixByDeletion(st.fs, corrupt), st.fixLog()))
+		p.Err = err
+		return MetadataLog{}, p
 	}
 	if err != nil {
 		return MetadataLog{}, err
