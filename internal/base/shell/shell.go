@@ -50,6 +50,16 @@ func (c Command) OverSSH(host string) Command {
 // String returns the command as one line for sh, bash or zsh.
 func (c Command) String() string { return strings.Join(quoteAll(c.words), " ") }
 
+// Remark returns the words that end the sentence before a command with an empty value, which would otherwise look like
+// a mistake. They begin with a blank. For any other command, it returns "".
+func (c Command) Remark() string {
+	i := slices.Index(c.words, "")
+	if i < 1 {
+		return ""
+	}
+	return " (the empty value of " + c.words[i-1] + " is intended)"
+}
+
 // Target is the options that name a cluster or a node: its addresses, its configuration, or both.
 type Target []string
 
@@ -71,7 +81,7 @@ func (t Target) Kfeatures(command string, arguments ...string) Command {
 
 // AddController returns the command that makes the node with this configuration a voter, with the addresses and the
 // credentials in its own file. The empty argument turns off the variables with addresses, beside which the command
-// would not use these credentials.
+// would not use these credentials. Print its Remark with it.
 func (t Target) AddController() Command {
 	return Kstorage("quorum", "--bootstrap-controller", "", "add-controller").With(t...)
 }

@@ -12,7 +12,8 @@ import (
 func withAdvice(n raft.Notice, own shell.Target) string {
 	switch n.Cause {
 	case raft.OldDiskVotes:
-		return fmt.Sprintf("%s. Run on this node: %v", n.Text, own.AddController().With("--replace"))
+		command := own.AddController().With("--replace")
+		return fmt.Sprintf("%s. Run on this node%s: %v", n.Text, command.Remark(), command)
 	case raft.LacksClusterID:
 		return fmt.Sprintf("%s: stop this node, and give it the id with %v", n.Text,
 			own.Kstorage("format", "--cluster-id", "ID"))

@@ -21,5 +21,9 @@ func TestAdviceOnASecuredListenerUsesTheNodesFile(t *testing.T) {
 	matches(t, n.controllerAt("n2:9093").Kstorage("status").String(), ".* n2:9093 --config F$")
 	var r Result
 	n.adviseOnVote(&r, nil, nil, "n2:9093")
-	matches(t, r.Notes[0], ".*: kstorage quorum --bootstrap-controller '' add-controller --config F --timeout 5m$")
+	const add = `.* \(the empty value of --bootstrap-controller is intended\): ` +
+		"kstorage quorum --bootstrap-controller '' add-controller --config F --timeout 5m"
+	matches(t, r.Notes[0], add+"$")
+	n.adviseOnVote(&r, dynamicVoters(1), nil, "n2:9093")
+	matches(t, n.warnings[0], add+" --replace$")
 }

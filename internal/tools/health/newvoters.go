@@ -19,14 +19,14 @@ func (v *View) AdditionFixes(wanted int) (fixes []string) {
 			continue
 		}
 		addCommand := shell.FileOfNode(n.ID).AddController().With("--replace")
+		runIt := fmt.Sprintf("run this on its machine, with its server.properties%s: %s", addCommand.Remark(), addCommand)
 		voter, votes := q.Voter(n.ID)
 		switch {
 		case votes && v.Watch.state(voter) == Down:
 			fixes = append(fixes, fmt.Sprintf("node %d runs with another directory id than voter %d has; if its old disk "+
-				"is lost, run this on its machine, with its server.properties: %s", n.ID, n.ID, addCommand))
+				"is lost, %s", n.ID, n.ID, runIt))
 		case !votes && n.Controller.IsYes() && len(q.Voters) < wanted:
-			fixes = append(fixes, fmt.Sprintf("controller %d is an observer; to make it a voter, "+
-				"run this on its machine, with its server.properties: %s", n.ID, addCommand))
+			fixes = append(fixes, fmt.Sprintf("controller %d is an observer; to make it a voter, %s", n.ID, runIt))
 		}
 	}
 	return fixes
