@@ -3,6 +3,7 @@ package security
 import (
 	"crypto/tls"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/security/issuer"
 	"kstorage/internal/testing/tokenserver"
 )
 
@@ -106,6 +108,39 @@ func TestRequestsForTokens(t *testing.T) {
 		first := firstMessage(t, file)
 		if got := server.Requests()[before:]; !slices.Equal(got, []string{want}) || !strings.Contains(first, "Bearer eyJ") {
 			t.Errorf("%s\nrequests %q", file, got)
+		}
+	}
+}
+
+func TestHintOnURLEncodingForStrimzi(t *testing.T) {
+	certificate, err := tls.LoadX509KeyPair("testdata/server.pem", "testdata/server-key.pem")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := tokenserver.Start(t, certificate)
+	file := oauthLine + `oauth.token.endpoint.uri="` + server.URL + `/token" oauth.client.id=a oauth.client.secret=`
+	for rest, place := range map[string]string{
+		`"s3cr3t+x"` + withStrimziHandler:                         "the variable OAUTH_CLIENT_SECRET",
+		`"s3cr3t%x"` + withStrimziHandler:                         "the variable OAUTH_CLIENT_SECRET",
+		`"s3cr3t-x"` + withStrimziHandler:                         "",
+		`"s3cr3t-x"` + withStrimziHandler + "OAUTH_CLIENT_ID=a+b": "the variable OAUTH_CLIENT_ID",
+
+		// A variable would not override the system property.
+		"x" + withStrimziHandler + "KAFKA_OPTS=-Doauth.client.secret=s3cr3t+x": "-Doauth.client.secret in KAFKA_OPTS",
+	} {
+		c, err := ReadCommandClient("SASL_PLAINTEXT", "sasl.mechanism", properties(t, file+rest))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _, err = c.Mechanism().Authenticate(t.Context(), "node:1")
+		refusal, isRefusal := errors.AsType[*issuer.Error](err)
+		if !isRefusal {
+			t.Fatalf("%s: %v", rest, err)
+		}
+		text := fmt.Sprintln(refusal, refusal.Fix)
+		hasHint := strings.Contains(text, "URL encoding")
+		if hasHint != (place != "") || !strings.Contains(text, place) || strings.Contains(text, "s3cr3t") {
+			t.Errorf("%s\n%s", rest, text)
 		}
 	}
 }

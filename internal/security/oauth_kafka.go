@@ -26,6 +26,10 @@ const (
 	oauthPrefix     = "sasl.oauthbearer."
 	assertionPrefix = oauthPrefix + "assertion."
 	endpointKey     = oauthPrefix + "token.endpoint.url"
+
+	// A token server that decodes the client id and the secret changes these characters.
+	changedByDecoding = "+%"
+	ifURLEncoding     = "if the server expects the client id and the secret in URL encoding, "
 )
 
 // setting is a Lookup for Kafka's handler. A key with the prefix of the mechanism takes precedence.
@@ -114,8 +118,8 @@ func (r *oauthReader) clientCredentials() oauth.Grant {
 		id = url.QueryEscape(id)
 		secret = url.QueryEscape(secret)
 		scope = url.QueryEscape(scope)
-	} else if strings.ContainsAny(id+secret, "+%") {
-		hint = "if the server expects the client id and the secret in URL encoding, set " + encodeKey + "=true"
+	} else if strings.ContainsAny(id+secret, changedByDecoding) {
+		hint = ifURLEncoding + "set " + encodeKey + "=true"
 	}
 	form := "grant_type=client_credentials"
 	if scope != "" {

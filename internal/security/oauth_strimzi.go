@@ -14,10 +14,33 @@ func (r *oauthReader) strimziOption(key string) (value, where string, ok bool) {
 	if property, ok := systemProperties(r.get)[key]; ok {
 		return property.value, "-D" + key + " in " + property.variable, true
 	}
-	if value, where, _ := r.get(strings.ToUpper(strings.ReplaceAll(key, ".", "_"))); value != "" {
+	if value, where, _ := r.get(strimziVariable(key)); value != "" {
 		return value, where, true
 	}
 	return r.option(key)
+}
+
+func strimziVariable(key string) string { return strings.ToUpper(strings.ReplaceAll(key, ".", "_")) }
+
+// strimziEncodingHint returns the hint for a client id or secret that a token server may decode, or "". Strimzi's
+// handler has no option for that. The hint leaves the file alone, because a newer handler would encode its value twice.
+func (r *oauthReader) strimziEncodingHint() string {
+	var places []string
+	for _, key := range []string{"oauth.client.id", "oauth.client.secret"} {
+		value, where, _ := r.strimziOption(key)
+		if !strings.ContainsAny(value, changedByDecoding) {
+			continue
+		}
+		if _, overridesVariable := systemProperties(r.get)[key]; !overridesVariable {
+			where = "the variable " + strimziVariable(key)
+		}
+		places = append(places, where)
+	}
+	if places == nil {
+		return ""
+	}
+	return ifURLEncoding + "set " + strings.Join(places, " and ") + " to the encoded value, only for this command: " +
+		"write %25 for each %, and %2B for each +"
 }
 
 // strimzi returns the source of Strimzi's handler, for a ready token or a client secret.
@@ -59,6 +82,7 @@ func (r *oauthReader) strimzi() oauth.Source {
 	server.Grant = oauth.Fixed(oauth.Request{
 		Form: oauth.Form("grant_type", grant, "scope", value("scope"), "audience", value("audience")),
 		ID:   value("client.id"), Secret: value("client.secret"),
+		Hint: r.strimziEncodingHint(),
 	})
 	server.TrustStore = "the option oauth.ssl.truststore.location"
 	server.ConnectTimeout = r.timeout(r.strimziOption, "oauth.connect.timeout.seconds", time.Second)
