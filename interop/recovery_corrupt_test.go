@@ -4,6 +4,7 @@ package interop
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -54,7 +55,7 @@ func TestRecoveryAfterSnapshot(t *testing.T) {
 	recoverOn(t, n, 1, "the metadata log of this node is corrupt")
 
 	corrupt := t.TempDir()
-	shellIn(t, n.metadata, "mv __cluster_metadata-0 meta.properties '"+corrupt+"'")
+	shellIn(t, n.metadata, fmt.Sprintf("mv __cluster_metadata-0 '%s' && cp meta.properties '%[1]s'", corrupt))
 	recoverOn(t, n, 0, "Topics: 2, partitions: 4.", "--from", corrupt, "--cluster-id", clusterID)
 	c.start(t, ofKafka, n)
 	checkRecords(t, n, "older", 2)
