@@ -105,6 +105,7 @@ func (s *session) cluster(o *cli.ClusterOptions) (*client.Cluster, error) {
 				"Type --help for help.",
 			Fix: cmp.Or(s.FixEmptyValue(),
 				"before the command, pass --bootstrap-server localhost:9092, or --config with a node's server.properties"),
+			Err: problem.ErrWrongCall,
 		}
 	}
 	return s.Cluster(o, version)
@@ -116,14 +117,17 @@ func (s *session) explain(err error) error {
 }
 
 func (s *session) explainOne(err error) error {
-	switch e := err.(type) {
+	p := &problem.Problem{What: err.Error(), Where: "--" + cli.Feature, Err: problem.ErrWrongCall}
+	switch err.(type) {
 	case *features.UnknownVersionError:
-		from := cmp.Or(s.From[cli.Metadata], s.From[cli.ReleaseVersion])
-		return &problem.Problem{Verbatim: true, What: e.Error(), Where: from, Fix: s.FixLevel(e, nil)}
+		p.Verbatim = true
+		p.Where = cmp.Or(s.From[cli.Metadata], s.From[cli.ReleaseVersion])
 	case *features.UnsupportedFeatureError:
-		return &problem.Problem{Verbatim: true, What: e.Error(), Where: "--" + cli.Feature, Fix: s.FixLevel(e, nil)}
+		p.Verbatim = true
 	case *features.SyntaxError, *features.UnknownLevelError:
-		return &problem.Problem{What: e.Error(), Where: "--" + cli.Feature, Fix: s.FixLevel(e, nil)}
+	default:
+		return err
 	}
-	return err
+	p.Fix = s.FixLevel(err, nil)
+	return p
 }

@@ -106,6 +106,20 @@ func TestWaitsCoverAllVoters(t *testing.T) {
 	}
 }
 
+// The leader refuses these upgrades only because a voter has not started yet, so a script may try again.
+func TestWaitForAbsentVoterIsTimeout(t *testing.T) {
+	for _, command := range []string{"upgrade --release-version 4.4", "upgrade --latest --at-least 4.4"} {
+		withRealQuorum(t, 3, func(t *testing.T, q *realQuorum) {
+			q.startTwoVoters("static", "4.1")
+			got := q.withWaits(command + " --timeout 20s --json")
+			got.require(t, 1, `"kind": "timeout"`)
+			if strings.Contains(got.stderr, `"kind": "failure"`) {
+				t.Errorf("%s: want only timeouts: %s", command, got.stderr)
+			}
+		})
+	}
+}
+
 // startTwoVoters formats a static or dynamic quorum, and returns when voters 1 and 2 have a leader.
 func (q *realQuorum) startTwoVoters(kind, release string) {
 	version, err := features.ParseVersion(release, false)

@@ -66,6 +66,10 @@ func (s *session) report(ctx context.Context, o *changeOptions, cluster *client.
 			Verbatim: true,
 			What:     fmt.Sprintf("%d out of %d operation(s) failed.", failed, len(wanted)),
 			Fix:      strings.Join(fixes, "\n"),
+			Err:      errors.Join(u.Obstacle, s.explain(u.Err)), // so that this summary has their kind
+		}
+		if u.GaveUp {
+			total.Err = errors.Join(total.Err, problem.ErrGaveUp)
 		}
 		printErr := s.printUpdate(document, out.String())
 		return errors.Join(printErr, total, u.Obstacle, s.explain(u.Err))

@@ -32,8 +32,11 @@ func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster
 	if plan.FallsShort {
 		s.WarnAll(v.Unseen)
 		s.WarnAll(plan.Warnings)
-		blocked := &problem.Problem{What: fmt.Sprintf("the upgrade to %v is blocked: %s", minimum, staysText(present))}
-		return errors.Join(blocked, problem.Join(plan.Blockers))
+		blocked := &problem.Problem{
+			What: fmt.Sprintf("the upgrade to %v is blocked: %s", minimum, staysText(present)),
+			Err:  problem.Join(plan.Blockers),
+		}
+		return errors.Join(blocked, blocked.Err)
 	}
 	for _, p := range plan.Blockers {
 		s.Warn(p.Warning())

@@ -113,7 +113,28 @@ func (s *session) explainOne(err error) error {
 		*features.UnstableLevelError, *features.RequirementError:
 		p.Where = s.given(cli.Feature, optionRestore)
 	}
+	if s.isWrongCall(err) {
+		p.Err = problem.ErrWrongCall
+	}
 	return p
+}
+
+// isWrongCall reports whether an error of package format or features is about the options, and not about the node's
+// files or the machine.
+func (s *session) isWrongCall(err error) bool {
+	switch e := err.(type) {
+	case *format.Refusal:
+		if e.Rule == format.EmptyClusterID { // a meta.properties can break this rule too
+			return s.given(cli.ClusterID) != ""
+		}
+		return rules[e.Rule].isWrongCall
+	case *features.AmbiguousVersionError, *features.KRaftVersionError, *features.UnknownReleaseError,
+		*features.NewerThanReleaseError, *features.UnsupportedFeatureError, *features.SyntaxError,
+		*features.UnknownLevelError, *features.UnstableVersionError, *features.UnstableLevelError,
+		*features.RequirementError:
+		return s.given(optionRestore) == "" // otherwise the levels are those of the backup
+	}
+	return false
 }
 
 // unknownRelease explains an error of features.ParseVersion. server is the node's release, or nil.
@@ -122,7 +143,7 @@ func (s *session) unknownRelease(err error, server *features.Release) error {
 		unknown.Server = server
 	}
 	return &problem.Problem{Verbatim: true, What: err.Error(), Where: s.given(cli.ReleaseVersion),
-		Fix: s.FixLevel(err, server)}
+		Fix: s.FixLevel(err, server), Err: problem.ErrWrongCall}
 }
 
 // fixClusterID begins with the commonest cause: Kafka's quickstart draws another id each time that it runs.

@@ -19,6 +19,7 @@ func parseLogLevel(option cli.Text) (*slog.LevelVar, error) {
 			What:  "unknown log level",
 			Where: option.From + " " + name,
 			Fix:   "pass debug, info, warn or error",
+			Err:   problem.ErrWrongCall,
 		}
 	}
 	v := new(slog.LevelVar)

@@ -72,6 +72,7 @@ func (o *metricsOptions) statusAccess(read textfile.RawReader, conf *config.Conf
 			What:  "there are no metrics to protect",
 			Where: o.metricsConfig.From + " " + file,
 			Fix:   "pass --metrics-listen too, for example --metrics-listen localhost:9404",
+			Err:   problem.ErrWrongCall,
 		}
 	}
 	text, err := read.Text(file)

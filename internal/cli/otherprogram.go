@@ -55,5 +55,6 @@ func (s *Session) checkSistersDryRun(g *Grammar) *problem.Problem {
 	return &problem.Problem{
 		What: fmt.Sprintf("the variable %s asks for a dry run, but %s reads %s", theirs, s.Program, own),
 		Fix:  fmt.Sprintf("for a dry run, pass --%s\nto make the change, set %s=false, or unset %s", DryRun, own, theirs),
+		Err:  problem.ErrWrongCall,
 	}
 }

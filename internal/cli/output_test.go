@@ -108,7 +108,8 @@ func TestProblemInJSON(t *testing.T) {
   "errors": [
     {
       "what": "<what> & where",
-      "where": "here"
+      "where": "here",
+      "kind": "failure"
     }
   ]
 }

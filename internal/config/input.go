@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -48,6 +49,7 @@ func ReadInput(path string, read textfile.RawReader) (Input, error) {
 			Fix: disk.FixRead(err, "pass the file that the node is started with")}
 		if path == "" {
 			p.What = "the name of the configuration file is empty"
+			p.Err = errors.Join(err, problem.ErrWrongCall)
 		}
 		return Input{}, p
 	}
@@ -102,7 +104,7 @@ func (l *loader) addInput(in Input, lines []javaprops.Property) error {
 			shown = fmt.Sprintf("value %d", i+1)
 		}
 		return &problem.Problem{What: fmt.Sprintf("%s: %s does not have the form key=value", fromOverride, shown),
-			Fix: "write, for example, --override log.dirs=/var/lib/kafka"}
+			Fix: "write, for example, --override log.dirs=/var/lib/kafka", Err: problem.ErrWrongCall}
 	}
 	return nil
 }

@@ -113,16 +113,19 @@ const fixNoID = "check that the controllers run and have a leader, " +
 // waitsForID describes a round without an id, as Options.Waits needs it.
 func (q Quorum) waitsForID(all []identity) *problem.Problem {
 	var states, fixes []string
+	var failures []error
 	for _, id := range all {
 		p := explain(q.Config, id.address, id.err)
 		states = append(states, p.Where)
 		fixes = append(fixes, cmp.Or(p.Fix, fixNoID))
+		failures = append(failures, remote.Classify(id.err))
 	}
 	slices.Sort(fixes)
 	return &problem.Problem{
 		What:  "the cluster id",
 		Where: strings.Join(states, "; "),
 		Fix:   strings.Join(slices.Compact(fixes), "\n"),
+		Err:   errors.Join(failures...),
 	}
 }
 
@@ -131,6 +134,6 @@ func noIDWithin(timeout time.Duration, waits *problem.Problem) error {
 		What:  fmt.Sprintf("cannot get the cluster id within %v", timeout),
 		Where: waits.Where,
 		Fix:   waits.Fix + "\nto wait longer, pass --timeout",
-		Err:   context.DeadlineExceeded,
+		Err:   errors.Join(context.DeadlineExceeded, waits.Err),
 	}
 }

@@ -135,6 +135,7 @@ func (n *joiningNode) sendMinInSync(ctx context.Context, leader *remote.Client) 
 func (n *joiningNode) cannotStoreMinInSync(view clusterView, err error) *problem.Problem {
 	p := n.awaitMinInSync(view)
 	p.Where += "; " + failureAt("the leader", err)
+	p.Err = err
 	if isDenied(err) {
 		p.AddFix("to let this node raise it, give its user the " + remote.Permission(kmsg.IncrementalAlterConfigs) +
 			" permission on the cluster\n" + security.AnonymousCaveat)

@@ -33,6 +33,7 @@ func ParseBootstrap(list, option string) ([]string, error) {
 				What:  err.Error(),
 				Where: fmt.Sprintf("%s %q", option, list),
 				Fix:   fmt.Sprintf("write host:port, as in localhost:%[1]d or [::1]:%[1]d", examplePort),
+				Err:   problem.ErrWrongCall,
 			})
 			continue
 		}
@@ -42,6 +43,7 @@ func ParseBootstrap(list, option string) ([]string, error) {
 		errs = append(errs, &problem.Problem{
 			What: option + " has no address",
 			Fix:  "write host:port, with commas between several",
+			Err:  problem.ErrWrongCall,
 		})
 	}
 	return out, errors.Join(errs...)

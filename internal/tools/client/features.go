@@ -104,6 +104,7 @@ type Outcome struct {
 	Obstacle  error   // what the client knows about a refusal beyond its text, such as a voter that is down
 	Err       error   // the cluster did not decide, or its decision is not known
 	MaybeDone bool    // Err is set, and the request may have taken effect
+	GaveUp    bool    // the client has waited for the voters, and the refusals have outlasted that wait
 }
 
 // Update changes the levels of features. With validateOnly, the cluster only checks the change. A feature may already

@@ -17,11 +17,15 @@ type foreignClusterError struct{ address, id string }
 
 func (e foreignClusterError) Error() string { return "it belongs to the cluster " + e.id }
 
+func (foreignClusterError) Unwrap() error { return problem.ErrNotAdmitted }
+
 // onlyForeignError means that the bootstrap addresses have shown other cluster ids, but never the node's. It does not
 // wrap the failures of the addresses, because they would be reported as an outage.
 type onlyForeignError struct{ failures error }
 
 func (onlyForeignError) Error() string { return "the node's cluster id is not that of the controllers" }
+
+func (onlyForeignError) Unwrap() error { return problem.ErrNotAdmitted }
 
 // explain returns the problem for one address.
 func (o *ownCluster) explain(other foreignClusterError) *problem.Problem {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,8 +65,10 @@ func (c *Cluster) retry(ctx context.Context, t task, attempt func(context.Contex
 			left = min(left, startupTime-time.Since(start))
 		}
 		switch {
-		case limit == noRetry, limit == duringStartup && left <= backoff:
+		case limit == noRetry:
 			return t.failed(last)
+		case limit == duringStartup && left <= backoff:
+			return gaveUp(t.failed(last))
 		case left <= backoff:
 			return t.timedOut(last, settings.Timeout)
 		}
@@ -82,7 +85,30 @@ func (c *Cluster) retry(ctx context.Context, t task, attempt func(context.Contex
 	}
 }
 
-// unmark returns an error without the marks that only the policy reads. They would hide the errors that it joins.
+// gaveUpError marks the last error of a wait that does not report a timeout. It changes only the problem.Kind.
+type gaveUpError struct{ error }
+
+func (e gaveUpError) Unwrap() error { return e.error }
+
+func (gaveUpError) Is(target error) bool { return target == problem.ErrGaveUp }
+
+// gaveUp marks each of the errors that err joins.
+func gaveUp(err error) error {
+	return problem.Explain(err, func(e error) error {
+		p, isProblem := errors.AsType[*problem.Problem](e)
+		if !isProblem {
+			return gaveUpError{e}
+		}
+		markGaveUp(p)
+		return e
+	})
+}
+
+// markGaveUp marks the cause of a problem, because a problem is printed without the errors that wrap it.
+func markGaveUp(p *problem.Problem) { p.Err = gaveUpError{cmp.Or(p.Err, problem.ErrGaveUp)} }
+
+// unmark returns an error without the marks of the retry loop and its policy. They would hide the error's type, and the
+// errors that it joins.
 func unmark(err error) error {
 	switch marked := err.(type) {
 	case pendingError:
@@ -90,6 +116,8 @@ func unmark(err error) error {
 	case absentError:
 		return unmark(marked.error)
 	case noLeaderError:
+		return unmark(marked.error)
+	case gaveUpError:
 		return unmark(marked.error)
 	}
 	return err
@@ -110,7 +138,7 @@ func reasons(err error) string {
 
 // namesOnlyTask reports whether the What of a problem is, or will be, the "cannot ..." of its task.
 func namesOnlyTask(p *problem.Problem) bool {
-	_, isRequest := p.Err.(*requestError)
+	_, isRequest := unmark(p.Err).(*requestError)
 	return p.What == "" || isRequest
 }
 
@@ -165,7 +193,7 @@ func ownFix(err error) string {
 	if !isProblem {
 		return ""
 	}
-	request, isRequest := p.Err.(*requestError)
+	request, isRequest := unmark(p.Err).(*requestError)
 	bootstrapFailed := isRequest && request.kind == bootstrapRequest && request.Cause != remote.TimedOut
 	isRefused := isRequest && errors.Is(p, kerr.SaslAuthenticationFailed)
 	needsController := isRequest && request.needsController

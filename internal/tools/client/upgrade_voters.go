@@ -55,8 +55,7 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 	if !w.cluster.options.FullTimeout {
 		limited = limited.limitedTo(voterReportTime)
 	}
-	// The error of retry adds nothing to the outcome.
-	limited.retry(ctx, updateTask, func(limitedCtx context.Context) error {
+	err := limited.retry(ctx, updateTask, func(limitedCtx context.Context) error {
 		refused, err := limited.Features().Update(limitedCtx, w.levels, w.kind, true)
 		if err != nil {
 			w.noteFailure(err)
@@ -81,6 +80,12 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 		}
 		return pendingError{refusal}
 	})
+	if err != nil { // its text adds nothing to the outcome
+		w.outcome.GaveUp = true
+	}
+	if w.outcome.GaveUp {
+		w.outcome.Obstacle = gaveUp(w.outcome.Obstacle)
+	}
 	return w.outcome
 }
 
@@ -93,7 +98,9 @@ func (w *voterWait) awaits(refusal error) bool {
 
 // noteFailure keeps the error of a validation, unless the end of the wait has caused it.
 func (w *voterWait) noteFailure(err error) {
-	if !errors.Is(err, context.DeadlineExceeded) {
+	if errors.Is(err, context.DeadlineExceeded) {
+		w.outcome.GaveUp = true
+	} else {
 		w.outcome.Obstacle = err
 	}
 }

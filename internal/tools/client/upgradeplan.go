@@ -44,6 +44,11 @@ func PlanLatest(
 	if err := cmp.Or(planErr, err); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		plan.Warnings = append(plan.Warnings, "the wait for the voters has ended early: "+reasons(err))
 	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		for _, p := range plan.Blockers {
+			markGaveUp(p)
+		}
+	}
 	return plan, v, nil
 }
 

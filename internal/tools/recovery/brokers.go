@@ -251,7 +251,11 @@ func (s *Survey) refuseSilent(o Options) (problems []*problem.Problem) {
 	const what = " may have newer metadata than the copies here"
 	if len(running) > 0 {
 		where, fix := explainRunning(running, o)
-		problems = append(problems, newProblem(problem.Named("broker", running)+what, where, fix))
+		p := newProblem(problem.Named("broker", running)+what, where, fix)
+		if o.Heard.Err == nil { // the command has listened until its timeout
+			p.Err = problem.ErrGaveUp
+		}
+		problems = append(problems, p)
 	}
 	if len(others) > 0 {
 		who := problem.Named("broker", others)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"syscall"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security/issuer"
 )
@@ -59,6 +60,11 @@ type Fix struct {
 
 func (f *Failure) Error() string { return f.Reason }
 func (f *Failure) Unwrap() error { return f.Err }
+
+// Is gives a failure its problem.Kind.
+func (f *Failure) Is(target error) bool {
+	return target == problem.ErrNotAdmitted && (f.IsRejected() || f.Cause == NoCredential || f.Cause == OtherCluster)
+}
 
 // At returns the failure as a sentence about a node.
 func (f *Failure) At(node string) string {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/raft"
 )
@@ -28,6 +29,17 @@ func (r *Refusal) Error() string {
 }
 
 func (r *Refusal) Unwrap() error { return r.Code }
+
+// Is gives a refusal its problem.Kind. With REQUEST_TIMED_OUT, the node has waited in place of the client.
+func (r *Refusal) Is(target error) bool {
+	switch r.Code {
+	case kerr.ClusterAuthorizationFailed:
+		return target == problem.ErrNotAdmitted
+	case kerr.RequestTimedOut:
+		return target == problem.ErrGaveUp
+	}
+	return false
+}
 
 // Refuse returns the *Refusal for an error code, and nil for 0. message may be nil.
 func Refuse(api kmsg.Key, code int16, message *string) error {
