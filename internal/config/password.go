@@ -1,6 +1,7 @@
 package config
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -31,11 +32,16 @@ func hasPasswordName(text, suffix string) bool {
 	return slices.ContainsFunc(PasswordSettings(), func(name string) bool { return strings.Contains(text, name+suffix) })
 }
 
-// MayShow reports whether a message may repeat a value of a setting. The value must belong to a known setting that is
-// no password. It must not set a password itself, as it does if several settings were passed in one argument.
-//
-// A reference is no exception. Without the file's config providers, ${PW:changeit} cannot be told from ${env:PW}.
+// MayShow reports whether a message may repeat a value of a setting. The value must be a plainReference, or belong to a
+// known setting that is no password. It must not set a password itself, as it does if several settings were passed in
+// one argument.
 func MayShow(key, value string) bool {
-	_, isKnown := settingOf(key)
-	return isKnown && !isSecret(key) && !SetsPassword(value)
+	if _, isKnown := settingOf(key); !isKnown || SetsPassword(value) {
+		return false
+	}
+	return !isSecret(key) || plainReference.MatchString(value)
 }
+
+// plainReference matches a reference that has no default, which could be the password. The caller does not know the
+// file's config providers, so only their usual names count: ${PW:changeit} looks just like ${env:PW}.
+var plainReference = regexp.MustCompile(`^\$\{(env:\w+|(file|dir|directory):/[^:}]+:\w[\w.-]*)\}\s*$`)
