@@ -3,6 +3,7 @@
 package interop
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -141,17 +142,23 @@ func producerID(t *testing.T, broker *node) int64 {
 	return id
 }
 
-// undoCommand returns a block of docs/disaster-recovery.md for a mistaken recovery: 0 is for the broker, and 1 for the
-// controller. The copies go into the directory copies, and systemctl is the body of that command.
-func undoCommand(t *testing.T, block int, metadata, copies, systemctl string) *exec.Cmd {
+// secondRecoveryBlock returns a block of docs/disaster-recovery.md for a mistaken recovery: 0 saves the broker's log, 1
+// puts the controller's log back, and 2 prints the plan. The copies go into the directory copies.
+func secondRecoveryBlock(t *testing.T, block int, metadata, copies string) string {
 	t.Helper()
 	_, section, _ := strings.Cut(readFile(t, "../docs/disaster-recovery.md"),
 		"\n### If a broker stops after the recovery\n")
-	blocks := regexp.MustCompile(`(?m)(^ {4}.*\n)+`).FindAllString(section, -1)
-	if len(blocks) != 2 {
+	blocks := blockOfStep.FindAllString(section, -1)
+	if len(blocks) != 3 {
 		t.Fatalf("the page has the commands %q", blocks)
 	}
-	commands := strings.NewReplacer("/var/lib/kafka", metadata, "/var/lib/saved", copies).Replace(blocks[block])
+	return strings.NewReplacer("/var/lib/kafka", metadata, "/var/lib/saved", copies).Replace(blocks[block])
+}
+
+// undoCommand runs a secondRecoveryBlock. systemctl is the body of that command.
+func undoCommand(t *testing.T, block int, metadata, copies, systemctl string) *exec.Cmd {
+	t.Helper()
+	commands := secondRecoveryBlock(t, block, metadata, copies)
 	return exec.Command("bash", "-uc", "systemctl() { "+systemctl+"; }\n"+commands)
 }
 
@@ -274,7 +281,8 @@ func TestDisasterRecovery(t *testing.T) {
 }
 
 // TestMistakenRecovery recovers a controller without the copy of a broker that lives and knows more. The broker stops
-// and keeps its data, and there is a way back. The voters are in the configuration, and two of them are brokers, too.
+// and keeps its data, and there is a way back, even after another broker has followed the recovery. The voters are in
+// the configuration, and two of them are brokers, too.
 func TestMistakenRecovery(t *testing.T) {
 	sweep.Only(t)
 	t.Parallel()
@@ -284,24 +292,28 @@ func TestMistakenRecovery(t *testing.T) {
 	second := newNode(t, dir, 2, "broker,controller", dirs)
 	third := newNode(t, dir, 3, "controller", dirs)
 	broker := newNode(t, dir, 4, "broker", dirs)
+	follower := newNode(t, dir, 5, "broker", dirs)
 	controllers := []*node{first, second, third}
-	for _, n := range []*node{first, second, third, broker} {
+	for _, n := range []*node{first, second, third, broker, follower} {
 		byKstorage.format(t, n.write(t, staticVoters(controllers...)))
 	}
 	c := &brokerCluster{servers: map[int]*server{}, admin: []string{"--bootstrap-server", broker.brokerAddress()}}
-	c.start(t, ofKafka, first, second, broker)
+	c.start(t, ofKafka, first, second, broker, follower)
 	c.start(t, ofKstorage, third)
-	c.create(t, "shared", "--replica-assignment 2:1,2:1")
-	produce(t, broker, "shared")
+	for topic, replicas := range map[string]string{"shared": "2:1,2:1", "both": "4:5,5:4", "alone": "5,5"} {
+		c.create(t, topic, "--replica-assignment "+replicas)
+		produce(t, broker, topic)
+	}
+	stopServers(t, c.servers[5])
 	waitFollowing(t, controllers, first)
 
-	// Controller 1 does not know the newest topic when the others are lost.
+	// Controller 1 and broker 5 do not know the newest topic when the other controllers are lost.
 	c.servers[1].kill()
 	c.create(t, "late", "--replica-assignment 4,4")
 	produce(t, broker, "late")
 	data := topicData(t, broker)
 	killServers(c.servers[2], c.servers[3])
-	lost := []string{"--lost", "2,4", "--cluster-id", clusterID}
+	lost := append(from(follower), "--lost", "2,4", "--cluster-id", clusterID)
 	recoverOn(t, first, 1, "this node is not its only voter", lost...)
 	first.write(t, staticVoters(first))
 	recoverOn(t, first, 1, "broker 4 is not lost", lost...)
@@ -314,7 +326,10 @@ func TestMistakenRecovery(t *testing.T) {
 	}
 	c.servers[1].wait(t, started)
 	c.admin = []string{"--bootstrap-server", first.brokerAddress()}
-	c.waitPartitions(t, "partitions of the lost broker have leaders", partition.led)
+	c.start(t, autoKafka(lab.kafka), follower)
+	c.waitPartitions(t, "partitions of the lost broker have leaders", func(p partition) bool {
+		return p.led() || strings.HasPrefix(p.name, "both-") // only broker 4 is in sync
+	})
 	produce(t, first, "shared")
 	checkRecords(t, first, "shared", 4)
 	if id := producerID(t, first); id < recovered {
@@ -322,7 +337,7 @@ func TestMistakenRecovery(t *testing.T) {
 	}
 
 	// When the broker starts again, its topic is not deleted, but set aside.
-	if after := topicData(t, broker); !slices.Equal(after, data) || len(data) != 2 {
+	if after := topicData(t, broker); !slices.Equal(after, data) || len(data) != 4 {
 		t.Errorf("the broker that has stopped had\n%q\nand has\n%q", data, after)
 	}
 	stopped := filepath.Join(dir, "stopped")
@@ -334,21 +349,64 @@ func TestMistakenRecovery(t *testing.T) {
 	if err != nil || len(strays) != 2 {
 		t.Fatalf("strays: %q, %v", strays, err)
 	}
+	late := data[2:] // after the topic "both"
 	for i, path := range strays {
-		if !strings.HasSuffix(data[i], ": "+readFile(t, path)) {
-			t.Errorf("%s has %q, and was %q", path, readFile(t, path), data[i])
+		if !strings.HasSuffix(late[i], ": "+readFile(t, path)) {
+			t.Errorf("%s has %q, and was %q", path, readFile(t, path), late[i])
 		}
 	}
 
 	// Had it not started again, there would have been a way back.
-	killServers(c.servers[1], c.servers[4])
+	killServers(c.servers[4])
 	if err := errors.Join(os.RemoveAll(broker.metadata), os.Rename(stopped, broker.metadata)); err != nil {
 		t.Fatal(err)
 	}
+	stopServers(t, c.servers[5])
+	stopServers(t, c.servers[1])
+	c.recoverSecondTime(t, first, broker, follower)
+	for topic, count := range map[string]int{"late": 2, "both": 2, "alone": 2, "shared": 4} {
+		checkRecords(t, broker, topic, count)
+	}
+}
+
+// recoverSecondTime follows "If a broker stops after the recovery" from the step that saves the log of the broker that
+// has stopped. The follower has the log of the first recovery. The lost voters stay down.
+func (c *brokerCluster) recoverSecondTime(t *testing.T, controller, stopped, follower *node) {
 	copies := t.TempDir()
-	undoRecovery(t, broker, first, copies)
-	recoverOn(t, first, 0, "Recovered.", "--from", filepath.Join(copies, "kafka4"), "--lost", "2",
-		"--cluster-id", clusterID)
-	c.start(t, ofKafka, first, broker)
-	checkRecords(t, broker, "late", 2)
+	undoRecovery(t, stopped, controller, copies)
+	command := strings.NewReplacer("/etc/kafka/server.properties", controller.config, "--lost 5,6", "--lost 2,5").
+		Replace(strings.TrimSpace(secondRecoveryBlock(t, 2, controller.metadata, copies)))
+
+	// This is why the page forbids the follower's copy.
+	paste(t, command+" --from "+follower.metadata).require(t, 0, `metadata of node 5\b.* Topics: 3,`)
+
+	r := paste(t, command+" --cluster-id "+clusterID)
+	r.require(t, 0, `(?s)metadata of node 4\b.* Topics: 4,.*Format the new disks of broker 5 `)
+	auto := autoKafka(lab.kafka)
+	c.start(t, auto, controller)
+	elect := regexp.MustCompile(`kstorage elect .*`).FindString(r.stdout)
+	eventually(t, "a leader for each partition", func() error {
+		plan := paste(t, elect)
+		if plan.exit == 0 {
+			return nil
+		}
+		if step := printedFirstStep.FindStringSubmatch(plan.stdout); step != nil {
+			if strings.HasPrefix(step[1], "Start broker") {
+				c.startIfStopped(t, auto, brokersIn(step[1])[0])
+			}
+			elect = cmp.Or(step[2], elect)
+		}
+		return fmt.Errorf("%v", plan)
+	})
+	c.startIfStopped(t, auto, stopped.id)
+	c.startIfStopped(t, auto, follower.id)
+	c.waitPartitions(t, "both brokers are in sync", func(p partition) bool {
+		return p.inSync() || (p.led() && slices.Contains(p.replicas, "2"))
+	})
+}
+
+func (c *brokerCluster) startIfStopped(t *testing.T, e engine, id int) {
+	if s := c.servers[id]; s.Ended() {
+		c.start(t, e, s.node)
+	}
 }
