@@ -165,18 +165,93 @@ func TestReformattedVoter(t *testing.T) {
 func TestReformattedVoterLeads(t *testing.T) {
 	forOldestAndNewest(t, func(c *voterCluster) {
 		id := c.reformatLeader()
-		// Each start of a lone voter raises its epoch, so this state stands for a service that has restarted often.
-		writeFile(c.t, filepath.Join(c.nodes[id].metadataDir(), "quorum-state"),
-			`{"leaderId":-1,"leaderEpoch":50,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}`)
-		c.startPlainKafka(id)
-		for _, other := range c.ids() {
-			if other != id {
-				c.servers[other].wait(c.t, "The leader requested truncation to offset")
-				c.servers[other].endsByItself(c.t)
-			}
-		}
+		c.leadSecondLog(id)
 		c.repairReformatted(id)
 	})
+}
+
+// TestReformattedLoneVoter follows the same section after the only controller was formatted again. Both brokers exit,
+// and the service of broker 5 restarts it. So only broker 4 still has the metadata of the topic "before", whose only
+// replica broker 5 has renamed to -stray.
+func TestReformattedLoneVoter(t *testing.T) {
+	blocks := tooFewControllersBlocks(t)
+	forOldestAndNewest(t, func(c *voterCluster) {
+		c.add(shipped.Controller, listOf("old", 1), 1)
+		c.add(shipped.Broker, listOf("old", 1), 5)
+		c.bootstrap(1)
+		c.add(shipped.Broker, listOf("old", 1), 4)
+		c.start(4)
+		c.awaitHealthy(1, 1)
+		c.produce("shared")
+
+		loseDisk(c.t, c.servers[1])
+		c.succeed(1, "kstorage format --config FILE --standalone --cluster-id "+clusterID)
+		c.leadSecondLog(1)
+		c.startPlainKafka(5)
+		c.servers[5].wait(c.t, "Truncated to offset 0 from Fetch response")
+		c.servers[5].wait(c.t, "High watermark set to")
+		killServers(c.servers[5]) // it does not register until its next start
+		c.startPlainKafka(5)
+		c.servers[5].wait(c.t, started)
+
+		c.requireTopic(1, false)
+		c.systemctl(1, "stop kafka")
+		c.pasteInLogDir(1, blocks[0])
+		c.requireTopic(4, true)
+		c.requireTopic(5, false)
+		killServers(c.servers[5]) // as systemd does in the end: its controlled shutdown waits for a leader
+		for _, partition := range []string{"before-0", "shared-0", "shared-1"} {
+			c.pasteInLogDir(5, strings.NewReplacer("orders-0", partition, ".ID-", ".*-").Replace(blocks[1]))
+		}
+		r := c.succeed(1, "kstorage recover --config FILE --lost 5 --from "+c.nodes[4].metadata+" --cluster-id "+clusterID)
+		for _, step := range printedStep.FindAllStringSubmatch(r.stdout, -1) {
+			c.takeStep(1, step[1], step[2])
+		}
+		c.crashLeader(1)
+	})
+}
+
+// tooFewControllersBlocks returns the commands of "If too few controllers have the topics" in docs/troubleshooting.md.
+// The first moves the second log aside, and the second restores a partition.
+func tooFewControllersBlocks(t *testing.T) []string {
+	_, section, _ := strings.Cut(readFile(t, "../docs/troubleshooting.md"),
+		"\n### If too few controllers have the topics\n")
+	blocks := blockOfStep.FindAllString(section, -1)
+	if len(blocks) != 2 {
+		t.Fatalf("the page has the commands %q", blocks)
+	}
+	return blocks
+}
+
+// pasteInLogDir runs commands of a page on the log directory of a node. They move files into a temporary directory.
+func (c *voterCluster) pasteInLogDir(id int, commands string) {
+	c.t.Helper()
+	aside := c.t.TempDir()
+	paths := strings.NewReplacer("/var/lib/kafka", c.nodes[id].metadata, "/var/lib", aside, "/backup", aside)
+	c.succeed(id, paths.Replace(commands))
+}
+
+// leadSecondLog starts a reformatted controller, and waits until it has made all other nodes exit.
+func (c *voterCluster) leadSecondLog(id int) {
+	// Each start of a lone voter raises its epoch, so this state stands for a service that has restarted often.
+	writeFile(c.t, filepath.Join(c.nodes[id].metadataDir(), "quorum-state"),
+		`{"leaderId":-1,"leaderEpoch":50,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}`)
+	c.startPlainKafka(id)
+	for _, other := range c.ids() {
+		if other != id {
+			c.servers[other].wait(c.t, "The leader requested truncation to offset")
+			c.servers[other].endsByItself(c.t)
+		}
+	}
+}
+
+// requireTopic checks whether the metadata of a node has the topic that bootstrap has created.
+func (c *voterCluster) requireTopic(id int, want bool) {
+	c.t.Helper()
+	r := c.succeed(id, "kstorage dump --state "+c.nodes[id].metadata)
+	if strings.Contains(r.stdout, "name=before") != want {
+		c.t.Fatalf("node %d has the topic: want %v: %v", id, want, r)
+	}
 }
 
 // reformatLeader starts a cluster, and formats its leader's new disk with --standalone. It returns that node.

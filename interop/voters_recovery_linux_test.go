@@ -153,6 +153,9 @@ func (c *voterCluster) takeStep(id int, text, command string) {
 		c.elect(id, command)
 	case begins("Start the other brokers"), begins("Start broker"):
 		c.start(c.brokers()...)
+	case begins("Format the new disks of broker"): // they have kept their disks
+		c.start(brokersIn(text)...)
+		c.succeed(id, command)
 	case begins("Wait until it leads"):
 		if strings.Contains(c.paste(id, command).stderr, "restart it, because Kafka may not repeat") {
 			c.systemctl(id, "restart kafka")
