@@ -36,8 +36,8 @@ func (a *Args) Topic() string { return strings.TrimSpace(a.Command + " " + a.Act
 // Typed reports whether an option was set by an argument, not by a variable.
 func (a *Args) Typed(option string) bool { return strings.HasPrefix(a.From[option], "--") }
 
-// errUsage is the cause of a mistake in the arguments. The message then names the option --help. A message that needs no
-// such help has problem.ErrWrongCall itself as its cause.
+// errUsage is the cause of a mistake in the arguments. The message then names the option --help. A message that needs
+// no such help has problem.ErrWrongCall itself as its cause.
 var errUsage = fmt.Errorf("usage: %w", problem.ErrWrongCall)
 
 // Usage returns a mistake in the arguments.

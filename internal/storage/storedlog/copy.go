@@ -275,7 +275,7 @@ func (c *Copy) open(fsys disk.FS, progress Progress) (*raftlog.Log, raft.Recover
 	}
 }
 
-// openAndResume is open, but it also uses the intact batches after the newest snapshot, if a corruption has hidden them.
+// openAndResume is open, but it also uses the intact batches after the newest snapshot if a corruption hides them.
 func (c *Copy) openAndResume(fsys disk.FS, progress Progress) (*raftlog.Log, raft.Recovered, error) {
 	log, recovered, err := c.open(fsys, progress)
 	if err != nil {

@@ -56,7 +56,7 @@ func resumeAfterSnapshot(fsys disk.FS, dir string, opened raft.Recovered, isCorr
 	return &resumedFS{FS: fsys, segment: segment, position: first.Position, alias: alias}, nil
 }
 
-// findBatch returns the header of the intact batch of a segment that begins at an offset, or nil if none certainly does.
+// findBatch returns the header of the intact batch that begins at an offset, or nil if no batch certainly does.
 //
 // A batch's checksum does not cover its offset, and a record's value can look like a batch. So the batch must be the
 // last one that claims this offset or a lower one. And its neighbours must agree: the batches that directly precede it

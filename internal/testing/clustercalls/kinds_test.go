@@ -213,7 +213,8 @@ func writeCopy(t *testing.T, dir, brokerAddress string) {
 	log := filepath.Join(dir, "__cluster_metadata-0")
 	must(t, os.MkdirAll(log, 0o755))
 	must(t, os.WriteFile(filepath.Join(log, snapshot.ID{EndOffset: 9, Epoch: 1}.String()), file.Bytes(), 0o600))
-	must(t, cluster.WriteProperties(filepath.Join(dir, "meta.properties"), "version=1", "node.id=1", "cluster.id="+cluster.ID))
+	must(t, cluster.WriteProperties(filepath.Join(dir, "meta.properties"),
+		"version=1", "node.id=1", "cluster.id="+cluster.ID))
 }
 
 func (s securedSite) checkKind(t *testing.T, call string, want problem.Kind) {
@@ -272,7 +273,8 @@ func TestRetryExample(t *testing.T) {
 			}
 			trap 'echo "attempts: $attempts"' EXIT
 			`
-		cmd := exec.Command("bash", "-euc", fmt.Sprintf(counting, test.failing, test.options)+string(example)+"upgrade_levels")
+		script := fmt.Sprintf(counting, test.failing, test.options) + string(example) + "upgrade_levels"
+		cmd := exec.Command("bash", "-euc", script)
 		cmd.Dir = s.newDirectory(t, cluster.FreshAddress())
 		cmd.Env = append(os.Environ(), "PATH="+s.bin+string(os.PathListSeparator)+os.Getenv("PATH"))
 		must(t, cluster.WriteProperties(filepath.Join(cmd.Dir, "server.properties"), s.voter.Settings...))

@@ -37,7 +37,8 @@ func TestWrittenFileIsCheckedBeforeKafkaStarts(t *testing.T) {
 // checkedStart matches a script that runs format --auto on a file, perhaps in the background, and then Kafka.
 func checkedStart(file string) *regexp.Regexp {
 	file = regexp.QuoteMeta(file)
-	return regexp.MustCompile(`kstorage format --auto (--timeout \w+ )?` + file + ` (&\s+wait \$+! )?&&\s+exec \S+ ` + file)
+	return regexp.MustCompile(`kstorage format --auto (--timeout \w+ )?` + file +
+		` (&\s+wait \$+! )?&&\s+exec \S+ ` + file)
 }
 
 // pagesAndExamples returns the texts of the manual and the examples, by their paths.
