@@ -31,6 +31,8 @@ type Extent struct {
 	Position, End          int64 // in bytes
 	BaseOffset, LastOffset int64
 	CRC                    uint32
+	LeaderEpoch            int32
+	Control                bool
 }
 
 // IntactAfterCut returns the intact batches that Kafka's recovery would cut from a segment, in the order of the file.
@@ -153,7 +155,7 @@ func extentOf(position int64, header []byte) Extent {
 	return Extent{
 		Position: position, End: position + int64(b.Size),
 		BaseOffset: b.BaseOffset, LastOffset: b.BaseOffset + lastOffsetDelta,
-		CRC: b.CRC,
+		CRC: b.CRC, LeaderEpoch: b.LeaderEpoch, Control: b.Control,
 	}
 }
 

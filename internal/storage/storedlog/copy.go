@@ -281,7 +281,7 @@ func (c *Copy) openAndResume(fsys disk.FS, progress Progress) (*raftlog.Log, raf
 	if err != nil {
 		return nil, recovered, err
 	}
-	view, err := resumeAfterSnapshot(fsys, filepath.Join(c.Path, checkpoint.MetadataDir), recovered, c.Corrupt)
+	view, err := resumeAfterSnapshot(fsys, filepath.Join(c.Path, checkpoint.MetadataDir), recovered)
 	if view == nil && err == nil {
 		return log, recovered, nil
 	}

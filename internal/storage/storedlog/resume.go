@@ -23,8 +23,8 @@ import (
 
 // resumeAfterSnapshot returns a view of the log in dir that begins at the end of its newest snapshot. It returns nil
 // unless opening the log has discarded its segments, and the first batch after the snapshot is certain. opened is the
-// result of opening the log, and isCorrupt says whether that has met a corruption.
-func resumeAfterSnapshot(fsys disk.FS, dir string, opened raft.Recovered, isCorrupt bool) (*resumedFS, error) {
+// result of opening the log.
+func resumeAfterSnapshot(fsys disk.FS, dir string, opened raft.Recovered) (*resumedFS, error) {
 	if len(opened.Snapshots) == 0 {
 		return nil, nil
 	}
@@ -36,68 +36,78 @@ func resumeAfterSnapshot(fsys disk.FS, dir string, opened raft.Recovered, isCorr
 	if err != nil {
 		return nil, err
 	}
-	segments := slices.DeleteFunc(files.Segments, func(path string) bool { return baseOffset(path) > int64(id.EndOffset) })
+	segments := slices.DeleteFunc(files.Segments, func(path string) bool {
+		base := raft.Offset(baseOffset(path))
+		isSegment := filepath.Base(path) == raftlog.SegmentName(base) // and not, for example, an operator's copy of one
+		return !isSegment || base > id.EndOffset
+	})
 	if len(segments) == 0 {
 		return nil, nil
 	}
 	segment := segments[len(segments)-1]
-	first, err := findBatch(fsys, segment, int64(id.EndOffset))
-	if first == nil {
-		return nil, err
-	}
-	// A follower whose log has diverged fetches a snapshot, and may crash before it discards that log. So the batch must
-	// be from the leader of the snapshot's last record. In a corrupt log, it may also be the first of a later leader. In
-	// any other log, raftlog has seen the earlier epochs, and has found that they differ from the snapshot's.
-	beginsEpoch := first.Control && first.LeaderEpoch > int32(id.Epoch)
-	if first.LeaderEpoch != int32(id.Epoch) && !(isCorrupt && beginsEpoch) {
-		return nil, nil
-	}
-	alias := filepath.Join(dir, raftlog.SegmentName(id.EndOffset))
-	return &resumedFS{FS: fsys, segment: segment, position: first.Position, alias: alias}, nil
-}
-
-// findBatch returns the header of the intact batch that begins at an offset, or nil if no batch certainly does.
-//
-// A batch's checksum does not cover its offset, and a record's value can look like a batch. So the batch must be the
-// last one that claims this offset or a lower one. And its neighbours must agree: the batches that directly precede it
-// must add up to the offset. If corrupt bytes precede it, it must reach up to the next batch or to the end of the file.
-func findBatch(fsys disk.FS, segment string, offset int64) (*record.Batch, error) {
 	f, err := fsys.Open(segment)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	sizeBytes := sizeOf(fsys, segment)
-	var last record.Extent // of the batches that claim offset or a lower one
-	isConfirmed, followsCorruption := false, false
-	position, counted := int64(0), baseOffset(segment) // after the previous batch
-	for b, err := range record.IntactBatches(f, sizeBytes, baseOffset(segment)) {
+	first, err := findBatch(f, sizeOf(fsys, segment), baseOffset(segment), int64(id.EndOffset))
+	if first == nil || !first.continuesEpoch(int32(id.Epoch)) {
+		return nil, err
+	}
+	alias := filepath.Join(dir, raftlog.SegmentName(id.EndOffset))
+	return &resumedFS{FS: fsys, segment: segment, position: first.Position, alias: alias}, nil
+}
+
+// foundBatch is an intact batch, with the intact batch before it. previous is zero for the first one of a segment.
+type foundBatch struct {
+	record.Extent
+	previous record.Extent
+}
+
+func (b *foundBatch) followsCorruption() bool { return b.Position > b.previous.End }
+
+// continuesEpoch reports whether the batch can follow a snapshot whose last record has this epoch. A follower whose log
+// has diverged fetches a snapshot, and may crash before it discards that log, whose records must not be used.
+func (b *foundBatch) continuesEpoch(epoch int32) bool {
+	isOfNewLeader := b.Control && b.LeaderEpoch > epoch // each epoch begins with a control batch
+	return b.LeaderEpoch == epoch || (isOfNewLeader && (b.followsCorruption() || b.previous.LeaderEpoch == epoch))
+}
+
+// findBatch returns the intact batch of a segment that begins at an offset, or nil if no batch certainly does.
+//
+// A batch's checksum does not cover its offset, and a record's value can look like a batch. So the batch must be the
+// last one that claims this offset or a lower one, and one of these must confirm it:
+//
+//   - The batch directly before it ends at the offset, by its own claim or by the count of the earlier records.
+//   - The batch directly after it continues its offsets.
+//   - It fills the rest of the file after corrupt bytes, which a batch within a record cannot.
+func findBatch(segment io.ReaderAt, sizeBytes, base, offset int64) (*foundBatch, error) {
+	var last foundBatch // of those that claim offset or a lower one
+	var previous record.Extent
+	isConfirmed := false
+	counted := base // the offset at which the next batch should begin
+	for extent, err := range record.IntactBatches(segment, sizeBytes, base) {
 		if err != nil {
 			return nil, err
 		}
-		isAdjacent := b.Position == position
-		if !isAdjacent {
+		b := foundBatch{extent, previous}
+		switch {
+		case b.BaseOffset > offset:
+			isConfirmed = isConfirmed || (b.Position == last.End && b.BaseOffset == last.LastOffset+1)
+		case b.followsCorruption():
+			last, isConfirmed = b, b.End == sizeBytes
+		default:
+			last, isConfirmed = b, counted == offset || (b.Position > 0 && previous.LastOffset+1 == offset)
+		}
+		if b.followsCorruption() {
 			counted = b.BaseOffset
 		}
-		switch {
-		case b.BaseOffset <= offset:
-			last, followsCorruption = b, !isAdjacent
-			isConfirmed = (isAdjacent && counted == offset) || (followsCorruption && b.End == sizeBytes)
-		case followsCorruption && b.Position == last.End:
-			isConfirmed = true
-		}
-		position, counted = b.End, counted+b.LastOffset-b.BaseOffset+1
+		previous, counted = extent, counted+b.LastOffset-b.BaseOffset+1
 	}
 	if !isConfirmed || last.BaseOffset != offset {
 		return nil, nil
 	}
-	header := make([]byte, record.HeaderBytes)
-	if _, err := f.ReadAt(header, last.Position); err != nil {
-		return nil, err
-	}
-	b := record.PeekBatch(header)
-	b.Position = last.Position
-	return &b, nil
+	return &last, nil
 }
 
 // resumedFS shows a log as if it began in the middle of a segment. The rest of that segment appears as a segment of its

@@ -18,7 +18,7 @@ import (
 )
 
 // State prints the metadata in a log directory or a snapshot, one line for each item and without secrets. The order
-// depends on the items alone, not on their history. A corrupt log is printed up to the corruption, which is the error.
+// depends on the items alone, not on their history. Of a corrupt log it prints what recover would use, and then fails.
 func State(w io.Writer, path string, o Options) error {
 	s, err := load(path)
 	if err != nil {

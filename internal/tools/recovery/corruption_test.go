@@ -186,6 +186,12 @@ func TestRecordsAfterSnapshot(t *testing.T) {
 				setEpoch(batch, 1)
 			}
 		}, 0},
+		"a corrupt log has diverged, and a new leader begins at the snapshot": {"LtSLt", func(b [][]byte, first int) {
+			for _, batch := range b[:first] {
+				setEpoch(batch, 1)
+			}
+			corruptAt(-4)(b, first)
+		}, 0},
 		"a corrupt record contains the batch": {"ttSt", func(b [][]byte, first int) {
 			b[first-1] = record.AppendBatch(nil, record.PeekBatch(b[first-1]).BatchHeader, record.Entry{Value: b[first]})
 			b[first] = nil
@@ -199,6 +205,36 @@ func TestRecordsAfterSnapshot(t *testing.T) {
 			l.wantRecords(l.store(batches, 0), l.covered+test.kept, name)
 		})
 	}
+}
+
+// Zeros that end within the offset of a batch leave its checksum valid, so it claims a wrong offset.
+func TestZerosEndAnywhereBeforeSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newSnapshotLog(t, "tttStt")
+		for i := 1; i < l.covered; i++ {
+			for _, reach := range []int{0, 8, 12, 16} {
+				batches := l.copyBatches()
+				clear(batches[i-1])
+				clear(batches[i][:reach])
+				l.wantRecords(l.store(batches, 0), len(batches), fmt.Sprintf("zeros up to byte %d of batch %d", reach, i))
+			}
+		}
+	})
+}
+
+// Neither Kafka nor kstorage reads these files, so they must neither add records nor hide any.
+func TestOtherFilesAreNoSegments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newSnapshotLog(t, "ttStt")
+		batches := l.copyBatches()
+		batches[1][record.HeaderBytes]++
+		batches[len(batches)-1] = nil
+		d := l.store(batches, 0)
+		put(t, d, path.Join(l.dir, checkpoint.MetadataDir, "00000000000000000000.orig.log"), encoded(l.history))
+		l.wantRecords(d, len(batches)-1, "a copy of the segment")
+		put(t, d, path.Join(l.dir, checkpoint.MetadataDir, "notes.log"), []byte("notes"))
+		l.wantRecords(d, len(batches)-1, "a text file")
+	})
 }
 
 // Only a recovery may use the records after the corruption. The node itself must not start.
