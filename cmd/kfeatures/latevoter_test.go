@@ -108,10 +108,13 @@ func TestWaitsCoverAllVoters(t *testing.T) {
 
 // The leader refuses these upgrades only because a voter has not started yet, so a script may try again.
 func TestWaitForAbsentVoterIsTimeout(t *testing.T) {
-	for _, command := range []string{"upgrade --release-version 4.4", "upgrade --latest --at-least 4.4"} {
+	for _, command := range []string{
+		"upgrade --release-version 4.4", "upgrade --release-version 4.4 --timeout 20s",
+		"upgrade --latest --at-least 4.4 --timeout 20s",
+	} {
 		withRealQuorum(t, 3, func(t *testing.T, q *realQuorum) {
 			q.startTwoVoters("static", "4.1")
-			got := q.withWaits(command + " --timeout 20s --json")
+			got := q.withWaits(command + " --json")
 			got.require(t, 1, `"kind": "timeout"`)
 			if strings.Contains(got.stderr, `"kind": "failure"`) {
 				t.Errorf("%s: want only timeouts: %s", command, got.stderr)

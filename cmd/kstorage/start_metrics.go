@@ -49,11 +49,15 @@ func (o *metricsOptions) addressError(err error) error {
 		reason = gap.Reason()
 		fix = gap.Fix()
 	}
-	return &problem.Problem{
+	p := &problem.Problem{
 		What:  "cannot serve metrics",
 		Where: o.metricsListen.From + " " + o.metricsListen.Value + ": " + reason,
 		Fix:   fix,
 	}
+	if errors.As(err, new(*net.AddrError)) { // the value is no host:port
+		p.Err = problem.ErrWrongCall
+	}
+	return p
 }
 
 // statusAccess checks the options for metrics without binding the address. It returns nil without --metrics-config.

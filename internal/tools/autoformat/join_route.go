@@ -3,7 +3,6 @@ package autoformat
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"kstorage/features"
@@ -137,8 +136,9 @@ func (n *joiningNode) warnOfAddresses(view clusterView) {
 		return
 	}
 	if address, voters := addressing.Shared(n.registeredAddresses(view.image)); address != "" {
+		shared := problem.Problem{Fix: addressing.FixShared}
 		n.warn("%s advertise the same address, %s, so a Kafka broker can lose the leader in an election; %s",
-			problem.Named("voter", voters), address, strings.ReplaceAll(addressing.FixShared, "\n", "; "))
+			problem.Named("voter", voters), address, shared.FixOnOneLine())
 	}
 }
 

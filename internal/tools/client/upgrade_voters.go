@@ -80,10 +80,8 @@ func (w *voterWait) run(ctx context.Context) Outcome {
 		}
 		return pendingError{refusal}
 	})
-	if err != nil { // its text adds nothing to the outcome
+	if err != nil || w.outcome.GaveUp { // the text of err adds nothing to the outcome
 		w.outcome.GaveUp = true
-	}
-	if w.outcome.GaveUp {
 		w.outcome.Obstacle = gaveUp(w.outcome.Obstacle)
 	}
 	return w.outcome
@@ -135,6 +133,7 @@ func (w *voterWait) findObstacle(ctx context.Context, c *Cluster) (keepsWaiting 
 	}
 	if stopped := w.watch.StoppedVoters(); stopped != nil {
 		w.outcome.Obstacle = stopped
+		w.outcome.GaveUp = !w.cluster.options.FullTimeout // the wait ends early
 		return w.cluster.options.FullTimeout
 	}
 	w.outcome.Obstacle = w.oldVoters
