@@ -88,7 +88,7 @@ func lostRecordsText(r *recovery.Result) string {
 		text += "  " + p.Error() + "\n"
 	}
 	return text + "These records may have topics. If you need them, do not go on with this plan, and see\n" +
-		"\"If a broker stops after the recovery\" in docs/disaster-recovery.md.\n"
+		"\"If the plan leaves out records\" in docs/disaster-recovery.md.\n"
 }
 
 // offlineText says what the recovery means for the partitions.
