@@ -87,8 +87,7 @@ func lostRecordsText(r *recovery.Result) string {
 	for _, p := range r.LostRecords {
 		text += "  " + p.Error() + "\n"
 	}
-	return text + "These records may have topics. If you need them, do not go on with this plan, and see\n" +
-		"\"If the plan leaves out records\" in docs/disaster-recovery.md.\n"
+	return text + "These records may have topics, so " + r.LostRecords[0].Fix + ".\n"
 }
 
 // offlineText says what the recovery means for the partitions.

@@ -178,7 +178,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 		p.Steps = s.steps(o, from.Image, p.Offline)
 		return p, nil
 	}
-	p.LostRecords = s.lostRecords()
+	p.LostRecords = s.recordsLeftOut()
 	p.Lost = registered(o.declaredLost(), from.Image)
 	p.LostDisks = o.lostDisks(from.Image)
 	p.Restarted = s.restartedBrokers(o)
@@ -256,6 +256,16 @@ func (s *Survey) refuseLostRecords(o Options) []*problem.Problem {
 			p.Fix = "if you need these records, first run each undo command that recover has printed, " +
 				"and then repeat this command"
 		}
+	}
+	return problems
+}
+
+// recordsLeftOut is lostRecords for a plan that refuseLostRecords has let pass.
+func (s *Survey) recordsLeftOut() []*problem.Problem {
+	problems := s.lostRecords()
+	for _, p := range problems {
+		p.Fix = "if you need these records, do not go on with this plan, " +
+			"and see \"If the plan leaves out records\" in docs/disaster-recovery.md"
 	}
 	return problems
 }
