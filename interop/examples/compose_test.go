@@ -98,6 +98,10 @@ func TestComposeWithKafkaControllers(t *testing.T) {
 
 	d.crash()
 	d.startWithoutControllers("broker", "controller-2")
+	// Docker restarts these containers directly, as after a reboot. Compose would first run controller-3-format under the
+	// name controller-3, and controller-1 could then inherit its IP address. A broker that has cached that address keeps
+	// fetching from a Kafka follower until it is restarted.
+	d.output("start", d.containerOf("controller-1"), d.containerOf("controller-3"))
 	d.sh("docker compose up --wait")
 	client.check("after a crash of everything")
 }
