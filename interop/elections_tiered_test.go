@@ -36,7 +36,7 @@ func TestElectNoEmptyTieredReplica(t *testing.T) {
 	command := p.loseFollowerFirst("abandoned", "accepted", "orders", "untiered")
 
 	plan := planUntil(t, command, regexp.MustCompile(`(?s)`+
-		`\nexpired-0 +3 +2: lost, 3: 50\n.*`+
+		`\n(\S+, )*expired-0(, \S+)* +3 +2: lost, 3: 50\n.*`+ // an internal topic may have 50 records too
 		`No next leader for abandoned-0, accepted-0, orders-0: all replicas are lost\..*--confirm .*`+
 		`would delete all remote segments of abandoned-0, accepted-0, orders-0\. .*`+rebuildHeading))
 	paste(t, printedElection.FindString(plan)).require(t, 0, `^Elected broker 3 .*\n.* has 3 offline partitions`)
