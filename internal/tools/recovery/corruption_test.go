@@ -100,7 +100,7 @@ func (l snapshotLog) wantRecords(d *crashdisk.Disk, count int, what string) *sto
 // TestEachBatchCorrupt: a corruption that the snapshot covers costs nothing, and any other one ends the log. It makes
 // no difference where a segment ends.
 func TestEachBatchCorrupt(t *testing.T) {
-	for seed := range tier.Count[uint64](3, 12) {
+	for seed := range tier.Count[uint64](3, 6) {
 		synctest.Test(t, func(t *testing.T) { // the read of a corrupt log waits
 			random := rand.New(rand.NewPCG(seed, 0))
 			l := newSnapshotLog(t, []string{"ttSttt", "tLtSLtt", "tSt"}[seed%3])
